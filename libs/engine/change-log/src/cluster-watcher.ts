@@ -154,7 +154,7 @@ export class ClusterWatcher {
         {
           atMs: receivedAtMs,
           isLate: wasReceivedLate,
-          liveKeys: countLiveKeys(revisionWithRows),
+          ...countLiveKeys(revisionWithRows),
           clockErrorMs: clock.getClockSkewMs(),
           notBeforeMs: wasReceivedLate ? this.#upToDateAt : undefined,
         },

@@ -11,6 +11,7 @@ const PREFIXES = ['/registry/'];
 const keysIn = (prefix: string, count: number, suffix = ''): string[] =>
   Array.from({ length: count }, (_, index) => `${prefix}${index}${suffix}`);
 const OTHERS = keysIn('/app/settings/', 600);
+const NODES = keysIn('/registry/minions/node-', 3);
 const ROUTES = keysIn('/apisix/routes/', 50);
 
 type Step = readonly [minute: number, action: 'put' | 'delete' | 'expire', keys: readonly string[]];
@@ -27,7 +28,8 @@ function record(
     (isTransactional ? [keys] : keys.map((key) => [key])).map((batch) => {
       const rows = batch.map((key) => ({ key: Buffer.from(key), isUpdate: live.has(key) }));
       for (const key of batch) live[action === 'put' ? 'add' : 'delete'](key);
-      return { action, rows, atMs: minute * 60_000, liveKeys: live.size };
+      const liveNodes = NODES.filter((key) => live.has(key)).length;
+      return { action, rows, atMs: minute * 60_000, liveKeys: live.size, liveNodes };
     }),
   );
   return followers.flatMap(([length, share]) =>
@@ -82,6 +84,31 @@ describe.each([
     ]);
     expect(judge([...keysIn('/app/', 3000), ...ROUTES], [[1, 'delete', ROUTES]])).toEqual([]);
     expect(judge([...OTHERS, ...ROUTES], [[1, 'delete', ROUTES.slice(0, 19)]])).toEqual([]);
+  });
+
+  it('include a deleted definition only if it had resources', () => {
+    const definition = '/registry/apiextensions.k8s.io/customresourcedefinitions/widgets.example.com';
+    const widgets = keysIn('/registry/example.com/widgets/shop/', 2);
+    const initial = [...OTHERS, definition, ...widgets];
+    expect(
+      judge(initial, [
+        [1, 'delete', widgets],
+        [2, 'delete', [definition]],
+      ]),
+    ).toMatchObject([{ deleted: 3, emptiedKinds: ['example.com/widgets'], revisionBefore: 1000 }]);
+    expect(
+      judge(initial, [
+        [1, 'delete', widgets],
+        [20, 'delete', [definition]],
+      ]),
+    ).toEqual([]);
+  });
+
+  it('include the deletion of all Nodes, but not of some', () => {
+    expect(judge([...OTHERS, ...NODES], [[1, 'delete', NODES]])).toMatchObject([
+      { deleted: 3, emptiedKinds: ['nodes'], revisionBefore: 1000 },
+    ]);
+    expect(judge([...OTHERS, ...NODES], [[1, 'delete', NODES.slice(1)]])).toEqual([]);
   });
 
   it('include the loss of most of six keys, and of keys that were just created', () => {

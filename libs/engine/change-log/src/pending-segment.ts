@@ -50,6 +50,7 @@ export interface Arrival {
   readonly notBeforeMs?: number | undefined;
   /** The number of live keys in the cluster after the revision, if that is known. */
   readonly liveKeys?: number | undefined;
+  readonly liveNodes?: number | undefined;
 }
 
 interface BufferedRevision extends Arrival {
@@ -183,8 +184,15 @@ export class PendingSegment {
   ): SegmentDescription['activity'] {
     const counter = new ActivityCounter();
     const keyValueFields = createEmptyFields();
-    for (const { revision, atMs, liveKeys, bytes, lengths: rowLengths, tombstones: tombstoneFlags } of this
-      .revisions) {
+    for (const {
+      revision,
+      atMs,
+      liveKeys,
+      liveNodes,
+      bytes,
+      lengths: rowLengths,
+      tombstones: tombstoneFlags,
+    } of this.revisions) {
       let rowStart = 0;
       for (const [rowIndex, length] of rowLengths.entries()) {
         const isDeletion = tombstoneFlags[rowIndex] === 1;
@@ -197,6 +205,7 @@ export class PendingSegment {
           revision,
           atMs,
           liveKeys,
+          liveNodes,
         };
         if (isDeletion) {
           const { isLeaseEnd = false, leasedKeys } = leasesByRevision.get(revision) ?? {};

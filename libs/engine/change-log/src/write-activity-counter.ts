@@ -21,8 +21,9 @@ const MAX_NAMESPACES_PER_ENTRY = 32;
 /** `pods`, or `cert-manager.io/certificates` for a resource whose keys contain its group. */
 const KIND = /^(?:[a-z0-9-]+\.[a-z0-9.-]{1,100}\/)?[a-z0-9]{1,63}$/;
 const NAMESPACE = /^[a-z0-9-]{1,63}$/;
+const DEFINITIONS = 'apiextensions.k8s.io/customresourcedefinitions';
 /** Deleting an object of these kinds deletes many others. */
-const CASCADING_KINDS = new Set(['namespaces', 'apiextensions.k8s.io/customresourcedefinitions']);
+const CASCADING_KINDS = new Set(['namespaces', DEFINITIONS]);
 const MAX_KEY_BYTES = 512;
 /** The field `status.phase` of a namespace that is being deleted, in protobuf and in JSON. */
 const TERMINATING = ['\n\vTerminating', '"phase":"Terminating"'];
@@ -75,8 +76,18 @@ interface Change {
   readonly atMs: number;
   /** The number of live keys in the cluster after the revision. */
   readonly liveKeys?: number | undefined;
+  /** The number of Nodes after the revision. */
+  readonly liveNodes?: number | undefined;
   /** The key had a lease, and was deleted together with keys that had none. */
   readonly hadLease?: boolean | undefined;
+}
+
+/** Returns the kind that has no objects left after a deletion. A definition is named `PLURAL.GROUP`. */
+function findEmptiedKind(deletedKind: string, { key, liveNodes }: Change): string | undefined {
+  if (deletedKind === 'nodes') return liveNodes === 0 ? deletedKind : undefined;
+  if (deletedKind !== DEFINITIONS) return undefined;
+  const definedKind = toKeyText(key).replace(/^.*\/([^.]+)\.(.+)$/, '$2/$1');
+  return KIND.test(definedKind) ? definedKind : undefined;
 }
 
 /** Counts the writes and deletions of a segment by minute and resource kind. */
@@ -108,6 +119,9 @@ export class ActivityCounter {
     if (change.liveKeys !== undefined)
       activityEntry.keysLeft = Math.min(activityEntry.keysLeft ?? Infinity, change.liveKeys);
     this.#addToGroup(activityEntry, change, namespace, 'deleted');
+    const emptiedKind = findEmptiedKind(kind, change);
+    if (emptiedKind !== undefined && (activityEntry.emptied?.length ?? 0) < MAX_ENTRIES)
+      activityEntry.emptied = [...new Set(activityEntry.emptied).add(emptiedKind)];
     if (namespace === undefined || activityEntry.kind !== kind || isRoutinelyDeletedKind(kind)) return;
     const deletionsByNamespace = (activityEntry.namespaces ??= []);
     const namespaceAndCount = deletionsByNamespace.find(([name]) => name === namespace);

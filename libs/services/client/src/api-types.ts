@@ -3082,6 +3082,8 @@ export interface components {
         deletedAgain?: number;
         /** @description The namespaces that were deleted. */
         deletedNamespaces?: string[];
+        /** @description The kinds that lost all their objects: `nodes`, or custom resources whose definition was deleted. */
+        emptiedKinds?: string[];
         /** @description Retention keeps that revision at least until this time (RFC 3339). */
         heldUntil: string;
         /** @description More keys were lost than the cluster had left. */
@@ -3135,6 +3137,8 @@ export interface components {
         deletedAgain?: number;
         /** @description The namespaces that were deleted. */
         deletedNamespaces?: string[];
+        /** @description The kinds that lost all their objects: `nodes`, or custom resources whose definition was deleted. */
+        emptiedKinds?: string[];
         /** @description Retention keeps that revision at least until this time (RFC 3339). */
         heldUntil: string;
         /** @description More keys were lost than the cluster had left. */
@@ -5583,6 +5587,8 @@ export interface components {
       deletedAgain?: number;
       /** @description The namespaces that were deleted. */
       deletedNamespaces?: string[];
+      /** @description The kinds that lost all their objects: `nodes`, or custom resources whose definition was deleted. */
+      emptiedKinds?: string[];
       /** @description Retention keeps that revision at least until this time (RFC 3339). */
       heldUntil: string;
       /** @description More keys were lost than the cluster had left. */

@@ -200,11 +200,11 @@ export class EtcdClient {
   }
 
   /** Counts the keys at `revision`, or at the current revision if that is 0. Needs a quorum. */
-  async countKeys(revision: bigint): Promise<number> {
+  async countKeys(revision: bigint, range?: Pick<KeyQuery, 'key' | 'rangeEnd'>): Promise<number> {
     const { count } = await this.#session.callAnyEndpoint(
       'count the keys',
       COUNT_KEYS,
-      { revision },
+      { revision, ...range },
       { requireLeader: true },
     );
     return Number(count);

@@ -68,6 +68,7 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
     kinds,
     namespaces = [],
     deletedNamespaces = [],
+    emptiedKinds = [],
     prefixes = [],
     isMostKeys = false,
     isOnlyNamespaces = false,
@@ -85,10 +86,16 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
   const kindsText = hasObjects ? ` (${formatTruncatedList(kindCountTexts, 4)})` : '';
   const prefixesText =
     hasObjects || prefixes.join('') === '' ? '' : ` under ${formatTruncatedList(prefixes)}`;
+  const definitions = emptiedKinds
+    .filter((kind) => kind !== 'nodes')
+    .map((kind) => kind.split('/').reverse().join('.'));
   const sentences = [
     isMostKeys && 'The cluster has lost most of its keys.',
     deletedNamespaces.length > 0 &&
       `The ${formatNamespaces(deletedNamespaces)} ${wasOrWere(deletedNamespaces.length)} deleted.`,
+    emptiedKinds.includes('nodes') && 'All Nodes were deleted.',
+    definitions.length > 0 &&
+      `The custom resource definition${definitions.length === 1 ? '' : 's'} ${formatTruncatedList(definitions)} ${wasOrWere(definitions.length)} deleted.`,
     deleted > 0 &&
       `${deleted} ${noun}${deleted === 1 ? '' : 's'}${prefixesText} ${wasOrWere(deleted)} deleted after revision ${revisionBefore}${kindsText}.`,
     survivingNamespaces.length > 0 && `The ${formatNamespaces(survivingNamespaces)} lost objects.`,

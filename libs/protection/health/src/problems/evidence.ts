@@ -147,6 +147,7 @@ export interface MassDeletionEvidence {
   readonly deletedNamespaces?: readonly string[] | undefined;
   /** See `MassDeletion` for the remaining fields. */
   readonly prefixes?: readonly string[] | undefined;
+  readonly emptiedKinds?: readonly string[] | undefined;
   readonly isOnlyNamespaces?: boolean | undefined;
   readonly isMostKeys?: boolean | undefined;
   readonly isRestored?: boolean | undefined;

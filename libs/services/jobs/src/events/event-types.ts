@@ -76,6 +76,10 @@ export const massDeletionSchema = z.object({
     .array(z.string())
     .optional()
     .meta({ description: 'The namespaces that were deleted.' }),
+  emptiedKinds: z.array(z.string()).optional().meta({
+    description:
+      'The kinds that lost all their objects: `nodes`, or custom resources whose definition was deleted.',
+  }),
   prefixes: z.array(z.string()).optional().meta({
     description: 'Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys.',
   }),

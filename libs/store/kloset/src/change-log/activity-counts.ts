@@ -69,6 +69,7 @@ function withoutCountedRevisions(
     groups: encodeKeyGroups(groups),
     deleted: shrunkGroups.reduce((sum, group) => sum + countDeleted(group), 0),
     firstDeletion: shrunkGroups.length === 0 ? undefined : Math.min(...firstDeletions),
+    emptied: shrunkGroups.length === 0 ? undefined : entry.emptied,
     keysLeft: shrunkGroups.length === 0 ? undefined : entry.keysLeft,
     namespaces:
       entry.namespaces &&

@@ -5,7 +5,8 @@
  * - The follower's alert, the timeline and the prune job's hold all use this one rule on the same stored counts. The hold
  *   therefore does not depend on Redis, or on the alert having been delivered.
  * - The rule counts live keys. Old versions, compaction, transactions and further followers do not affect it.
- * - A deleted namespace and the loss of most keys always count, unless the policy ignores the namespace or the folders.
+ * - A deleted namespace, a deleted definition that had resources, the loss of all Nodes and the loss of most keys always
+ *   count, unless the policy ignores the namespace or the folders.
  * - Otherwise, routine kinds, churn in folders and the cluster's usual deletion rate do not count.
  * - `revisionBefore` precedes every counted deletion, and also the update that marked a namespace for deletion. A cluster that was
  *   restored to a later revision would delete the namespace's objects again.
@@ -61,6 +62,8 @@ export interface MassDeletion {
    */
   readonly namespaces?: string[] | undefined;
   readonly deletedNamespaces?: string[] | undefined;
+  /** The kinds that lost all their objects: `nodes`, or custom resources whose definition was deleted. */
+  readonly emptiedKinds?: string[] | undefined;
   /** A few prefixes that cover the deleted keys outside Kubernetes. The empty prefix stands for all keys. */
   readonly prefixes?: string[] | undefined;
   /** Apart from the deleted namespaces, too few keys were deleted to be reported. */
@@ -182,6 +185,20 @@ export function findMassDeletionsInActivity(
     while (countDeletionsInMinute(lastMinute + 1) > 0) lastMinute++;
     return [window.findLast((each) => countLost(each, minute) === lostCount)!, lastMinute];
   };
+  /** The kinds that were emptied in this minute, each with the first minute of the window that deleted one of its objects. */
+  const listEmptiedKinds = (minute: number, earliest: number): { kind: string; firstMinute: number }[] =>
+    listEntries(minute, minute)
+      .flatMap(({ emptied = [] }) => emptied)
+      .flatMap((kind) => {
+        const firstDeletion = listEntries(Math.max(minute - WINDOW_MINUTES + 1, earliest), minute).find(
+          (entry) => entry.kind === kind && entry.deleted > 0,
+        );
+        return firstDeletion === undefined ? [] : { kind, firstMinute: firstDeletion.minute };
+      });
+  const findEmptiedKindPeriod = (minute: number, earliest: number): [number, number] | undefined => {
+    const firstMinutes = listEmptiedKinds(minute, earliest).map(({ firstMinute }) => firstMinute);
+    return firstMinutes.length === 0 ? undefined : [Math.min(...firstMinutes), minute];
+  };
   const massDeletions: MassDeletion[] = [];
   let firstUnclaimedMinute = -Infinity;
   for (const minute of minutesWithActivity) {
@@ -189,6 +206,7 @@ export function findMassDeletionsInActivity(
     const deletionMinuteRange =
       findDeletionSurgePeriod(minute, firstUnclaimedMinute) ??
       findMostKeysPeriod(minute, firstUnclaimedMinute) ??
+      findEmptiedKindPeriod(minute, firstUnclaimedMinute) ??
       (listNamespaceDeletions(minute, minute).length > 0 ? ([minute, minute] as const) : undefined);
     if (deletionMinuteRange === undefined) continue;
     const [firstMinute] = deletionMinuteRange;
@@ -216,7 +234,11 @@ export function findMassDeletionsInActivity(
     const deletedElsewhere =
       folderLosses.count +
       countDeletedObjects(entries.map(createRoutineFilter({ ignoreNamespaces: deletedNamespaces })));
-    const isOnlyNamespaces = deletedNamespaces.length > 0 && deletedElsewhere < minKeys;
+    const emptiedKinds = inclusiveRange(firstMinute, lastMinute)
+      .flatMap((each) => listEmptiedKinds(each, firstMinute))
+      .map(({ kind }) => kind);
+    const isOnlyNamespaces =
+      deletedNamespaces.length > 0 && emptiedKinds.length === 0 && deletedElsewhere < minKeys;
     const isRestored = isDeletionRestored(activityByMinute, {
       firstMinute: leadMinute,
       lastMinute,
@@ -230,6 +252,7 @@ export function findMassDeletionsInActivity(
       until: new Date((lastMinute + 1) * MINUTE_MS),
       ...summary,
       deletedNamespaces: deletedNamespaces.length === 0 ? undefined : [...new Set(deletedNamespaces)],
+      emptiedKinds: emptiedKinds.length === 0 ? undefined : [...new Set(emptiedKinds)],
       isOnlyNamespaces: isOnlyNamespaces || undefined,
       isMostKeys: isMostKeys || undefined,
       isRestored: isRestored || undefined,

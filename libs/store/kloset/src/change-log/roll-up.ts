@@ -93,8 +93,10 @@ function sumActivity(entries: readonly SegmentActivity[]): SegmentActivity[] {
     for (const [name, count] of group.flatMap((each) => each.namespaces ?? []))
       deletionCountByNamespace.set(name, (deletionCountByNamespace.get(name) ?? 0) + count);
     const terminatingNamespaces = new Set(group.flatMap((each) => each.terminating ?? []));
+    const emptiedKinds = new Set(group.flatMap((each) => each.emptied ?? []));
     return {
       ...group[0]!,
+      emptied: emptiedKinds.size === 0 ? undefined : [...emptiedKinds],
       written: group.reduce((sum, { written }) => sum + written, 0),
       deleted: group.reduce((sum, { deleted }) => sum + deleted, 0),
       keysLeft: findFewestKeysLeft(group),

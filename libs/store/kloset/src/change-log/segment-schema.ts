@@ -34,6 +34,8 @@ const activitySchema = z.object({
   namespaces: z.array(z.tuple([z.string(), count])).optional(),
   /** For the kind `namespaces`: the namespaces that were written in the phase Terminating. */
   terminating: z.array(z.string()).optional(),
+  /** The kinds that lost all their objects: those whose definition was deleted, or `nodes` when the last Node was. */
+  emptied: z.array(z.string()).optional(),
   /** The fewest live keys that the whole cluster had after one of these deletions. */
   keysLeft: count.optional(),
   /** The creations and deletions, except for the routine kinds of Kubernetes. */

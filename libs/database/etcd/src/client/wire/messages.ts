@@ -176,12 +176,15 @@ export const RANGE_ONE: Method<{ key: Uint8Array }, WithHeader> = {
 };
 
 /** Counts the keys at a revision without returning them. */
-export const COUNT_KEYS: Method<{ revision: bigint }, WithHeader & { count: bigint }> = {
+export const COUNT_KEYS: Method<
+  { revision: bigint; key?: Uint8Array; rangeEnd?: Uint8Array | undefined },
+  WithHeader & { count: bigint }
+> = {
   path: '/etcdserverpb.KV/Range',
-  encode: ({ revision }) =>
+  encode: ({ revision, key = EVERY_KEY, rangeEnd = EVERY_KEY }) =>
     encodeMessage([
-      [1, EVERY_KEY],
-      [2, EVERY_KEY],
+      [1, key],
+      [2, rangeEnd],
       [4, revision],
       [9, true],
     ]),
