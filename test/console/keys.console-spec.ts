@@ -58,7 +58,7 @@ await describeConsole('the key browser', (fixture) => {
     await page.goto(`./#/snapshots/latest/keys?cluster=shop-eu&key=${PRICES}`);
     await page.getByText('etcd-kloset get').first().waitFor();
     const commands = await page.getByLabel('Command').allInnerTexts();
-    expect(commands).toContainEqual(expect.stringMatching(/ --manifest .* \| kubectl apply -f -$/));
+    expect(commands).toContainEqual(expect.stringMatching(/ --manifest .* \| kubectl create -f -$/));
   });
 
   it('shows that user the command for the deleted objects of each cluster', async () => {

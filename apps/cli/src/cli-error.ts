@@ -49,6 +49,8 @@ type CliErrorCode =
   | 'write-back.no-such-key'
   /** The keys are Kubernetes objects, which should be written through the API server. */
   | 'write-back.kubernetes'
+  /** The API server may be unable to decrypt the Secrets, for example after a key rotation. */
+  | 'write-back.encryption'
   /** The target cluster does not appear to be the snapshot's cluster. */
   | 'write-back.other-cluster'
   /** `latest` is the backup that an earlier write-back took, which is probably not the intended snapshot. */

@@ -275,6 +275,20 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
     await program.runAndParseJson(['backup', ...owner, '--cluster', 'k', ...live]);
     const get = ['get', 'latest', 'secret/sealed', '-n', 'shop', '--manifest', ...owner, '--cluster', 'k'];
     expect(await program.runAndParseJson(get)).toMatchObject([{ object: { type: 'of-the-new-key' } }]);
+    // The newest snapshot still has the version from before the rotation, but only an earlier one has its key.
+    const newest = await program.runAndParseJson<{ snapshot: string }>([
+      'backup',
+      ...owner,
+      '--cluster',
+      'k',
+      ...live,
+      '--attach',
+      config,
+    ]);
+    expect(await program.runAndParseJson([...get.with(1, newest.snapshot), '--all-versions'])).toMatchObject([
+      { object: { type: 'of-the-old-key' } },
+      { object: { type: 'of-the-new-key' } },
+    ]);
   });
 
   it('exits with 2 on a failure, so that a failure never looks like a difference', async () => {

@@ -276,7 +276,7 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
     // Definitions come first: kubectl looks up all kinds before it applies an object.
     expect(stdout.slice(stdout.indexOf('Review the files'))).toMatch(
       new RegExp(
-        `^  kubectl apply -R -f ${output}/1-cluster\n  kubectl wait .* crd --all\n  kubectl apply -R -f ${output}$`,
+        `^  kubectl create -R -f ${output}/1-cluster\n  kubectl wait .* crd --all\n  kubectl create -R -f ${output}/2-namespaces.*\n  sh ${output}/field-managers.sh$`,
         'm',
       ),
     );
@@ -285,6 +285,49 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
     expect(readFileSync(path.join(output, 'nodes.sh'), 'utf8')).toContain(
       'kubectl label --overwrite node edge-1 disk=ssd\n',
     );
+  });
+
+  it('exports several namespaces and kinds, and warns if an option with one value is repeated', async () => {
+    const output = path.join(folder, 'several');
+    const words = ['export', 'latest', '-n', 'half', '-n', 'bare', '--kind', 'cm,ns', ...owner];
+    const { code, stderr } = await program.run([
+      ...words,
+      '-o',
+      output,
+      '--revision',
+      '1',
+      '--revision',
+      String(full),
+    ]);
+    expect([code, stderr]).toEqual([
+      0,
+      expect.stringContaining('--revision takes one value, but was given 2'),
+    ]);
+    expect(readdirSync(path.join(output, '1-cluster/00-namespaces'))).toEqual(['bare.yaml', 'half.yaml']);
+    expect(readdirSync(path.join(output, '2-namespaces/bare'))).toEqual([
+      expect.stringContaining('configmaps'),
+    ]);
+    const unlabelled = [
+      'export',
+      'latest',
+      '-n',
+      'shop',
+      '--kind',
+      'cm',
+      '-l',
+      'no=label',
+      '-o',
+      `${output}-l`,
+    ];
+    expect(await program.run([...unlabelled, ...owner])).toMatchObject({ code: 1 });
+    expect(
+      await program.run(['export', 'latest', '--kind', 'cmm', '-o', `${output}-k`, ...owner]),
+    ).toMatchObject({ code: 2 });
+  });
+
+  it('`restore-points` accepts a kind as kubectl names it', async () => {
+    const { stdout } = await program.run(['restore-points', 'configmaps', ...owner]);
+    expect(stdout).toContain('The keys were deleted one at a time.');
   });
 
   it('exports claims without their old volumes with --recreate volumes', async () => {
@@ -380,7 +423,8 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
       readdirSync(path.join(folder, 'a'), { recursive: true, withFileTypes: true }).filter((each) =>
         each.isFile(),
       ),
-    ).toHaveLength(files + NASTY.length - 1);
+      // The one further file is the script that restores the field managers.
+    ).toHaveLength(files + NASTY.length - 1 + 1);
     expect(files).toBe((await ask('ls', 'latest', '-R')).length);
     expect(readFileSync(path.join(all, 'keys-without-slash', 'bytes.value')).equals(BYTES)).toBe(true);
     const again = await program.run(['export', 'latest', '--output', output, ...owner]);

@@ -131,7 +131,7 @@ function buildOptionSpellings(key: string, option: Option<unknown>): CommanderOp
       kind === 'flag' ? shortAndLongFlag : `${shortAndLongFlag} <${placeholder!}>`,
       describeOption(option),
     ).hideHelp(hidden || name !== key);
-    if (kind === 'list')
+    if (kind !== 'flag')
       commanderOption.argParser((text: string, before?: readonly string[]) => [...(before ?? []), text]);
     const spellings =
       kind === 'flag'

@@ -9,6 +9,7 @@ import { toEnvVariableName } from './options/option.ts';
 import { resolveKeyCommandAndRoles } from './options/resolve-keys.ts';
 import {
   listBooleanFlags,
+  listRepeatedOptionWarnings,
   type Environment,
   readGivenOption,
   resolveOptions,
@@ -81,6 +82,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
     });
     settingWarnings.forEach(report.warn);
     if (remembered !== undefined) report.note(remembered.note);
+    listRepeatedOptionWarnings(definition.options, parsedCommand).forEach(report.warn);
     try {
       const action = await definition.load();
       exitCode = await action({

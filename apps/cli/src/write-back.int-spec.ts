@@ -1,5 +1,5 @@
 import { type ChildProcess } from 'node:child_process';
-import { chmodSync, cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { PassThrough } from 'node:stream';
@@ -229,10 +229,29 @@ await describeWith(requireEtcd(), 'write-back', () => {
     await etcd.delete(key);
     const refused = await program.run(['write-back', before, key, '--yes', ...to]);
     expect(refused.code).toBe(1);
-    expect(refused.stderr).toMatch(new RegExp(`get ${before} ${key} --manifest .*\\| kubectl apply -f -`));
+    expect(refused.stderr).toMatch(new RegExp(`get ${before} ${key} --manifest .*\\| kubectl create -f -`));
     expect((await etcd.range(key)).kvs).toEqual([]);
     await program.runAndParseJson(['write-back', before, key, '--yes', '--bypass-api-server', ...to]);
     expect((await etcd.range(key)).kvs[0]!.value).toEqual(kvs[0]!.value);
+  });
+
+  it('refuses a Secret whose encryption key the API server may no longer have', async () => {
+    const key = '/registry/secrets/shop/rotated';
+    await etcd.put(key, 'k8s:enc:kms:v2:retired:data');
+    const { snapshot } = await program.runAndParseJson<{ snapshot: string }>(['backup', ...to]);
+    await etcd.delete(key);
+    const words = ['write-back', snapshot, key, '--yes', '--bypass-api-server', ...to];
+    const runWithPlugin = (name: string) => {
+      const file = path.join(folder, 'encryption.json');
+      const resources = [{ resources: ['secrets'], providers: [{ kms: { name } }] }];
+      writeFileSync(file, JSON.stringify({ kind: 'EncryptionConfiguration', resources }));
+      return program.run([...words, '--encryption-config', file]);
+    };
+    for (const { code, stderr } of [await program.run(words), await runWithPlugin('current')])
+      expect([code, stderr]).toEqual([1, expect.stringMatching(/unable to read 1 Secret: .*"retired"/)]);
+    expect((await etcd.range(key)).kvs).toEqual([]);
+    expect(await runWithPlugin('retired')).toMatchObject({ code: 0 });
+    expect((await etcd.range(key)).kvs).toHaveLength(1);
   });
 
   it('reports its progress when interrupted, and completes when run again', async () => {

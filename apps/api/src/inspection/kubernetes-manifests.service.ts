@@ -209,6 +209,7 @@ function describeHowToApply(
       apply: buildApplyCommands(manifests, {
         all: ['-f', manifestFileName],
         definitions: ['-f', manifestFileName],
+        rest: ['-f', manifestFileName],
       }),
     },
   };

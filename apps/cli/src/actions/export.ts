@@ -1,8 +1,12 @@
+import { appendFileSync } from 'node:fs';
 import { mkdir, open, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import {
   buildApplyCommands,
+  createKindKeyFilter,
   findRevisionBeforeDeletion,
+  type KeyEntry,
+  readCustomResourceTypes,
   type BeforeDeletion,
   listChunksForEntries,
   listEntriesWithPrefix,
@@ -16,47 +20,28 @@ import {
   requireOneKubernetesCluster,
   readApiServicesAndCrds,
 } from '@etcd-kloset/inspect';
+import { toJson } from '@etcd-kloset/kubernetes';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { CliError } from '../cli-error.ts';
-import { type Action, type ExitCode } from '../commands/command.ts';
+import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type exportOptions } from '../commands/export.ts';
 import { formatCount, formatCountWithNoun } from '../output/format.ts';
 import { formatShellCommand } from '../output/shell-command.ts';
 import { formatDecryptionAdvice, loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
-import { withSnapshotView } from '../store/with-snapshot-view.ts';
+import { type ReadWithThaw, withSnapshotView } from '../store/with-snapshot-view.ts';
 
 export const exportToFolder: Action<typeof exportOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
-  const [reference, prefixArgument] = invocation.arguments as [string, string | undefined];
+  const [reference] = invocation.arguments as [string];
   const folder = path.resolve(options.output);
   await requireEmptyFolder(folder);
   return withSnapshotView(invocation, reference, async (view, readWithThaw, snapshot) => {
-    const { namespace } = options;
-    const [keyRange, stateBeforeDeletion] = await readWithThaw(
-      async () => listChunksForEntries(await listEntriesToThawForNameLookup(view, namespace)),
-      async () => {
-        const resolvedKeyRange = await resolveKeyRange(
-          [view],
-          prefixArgument,
-          namespace,
-          options.prefix,
-        ).catch(rethrowAsNothingToExport);
-        const isSelected = (key: string): boolean => isInKeyRange(resolvedKeyRange, key);
-        return [
-          resolvedKeyRange,
-          namespace === undefined ? undefined : await findRevisionBeforeDeletion(view, isSelected, namespace),
-        ];
-      },
-    );
-    await requireOneKubernetesCluster(view, keyRange);
-    if (stateBeforeDeletion !== undefined)
-      report.warn(formatDeletionWarning(namespace!, view, stateBeforeDeletion));
-    const entriesUnderPrefix = await listEntriesWithPrefix(view, keyRange.prefix, signal);
-    const entries = entriesUnderPrefix.filter(({ latin1Key }) => isInKeyRange(keyRange, latin1Key));
+    const entries = await selectEntries(view, readWithThaw, invocation);
     if (entries.length === 0) throw new CliError('export.nothing', `no key in ${view.title} matches`);
     const decryptor = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
     const filesByRemark = new Map<string, string[]>();
-    const writtenManifestFiles: Pick<ExportedFile, 'path' | 'remarks'>[] = [];
+    const writtenManifestFiles: Pick<ExportedFile, 'path'>[] = [];
+    let fieldManagerPatchCount = 0;
     const result = await readWithThaw(
       () => listChunksForEntries(entries),
       async () => {
@@ -70,18 +55,29 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
             all: includesOwnedObjects,
             types: apiServicesAndCrds,
             recreate: resourcesToReallocate,
+            labels: options.label,
             signal,
           },
           async (file) => {
             await writeExportedFile(folder, file);
-            if (file.path.endsWith('.yaml'))
-              writtenManifestFiles.push({ path: file.path, remarks: file.remarks });
+            if (file.path.endsWith('.yaml')) writtenManifestFiles.push({ path: file.path });
+            if (file.fieldManagerPatch !== undefined) {
+              const head = fieldManagerPatchCount++ === 0 ? FIELD_MANAGERS_SCRIPT_HEAD : '';
+              const call = `restore ${formatShellCommand([file.path])} <<'END'\n${toJson(file.fieldManagerPatch)}\nEND\n`;
+              // Several chunks are exported at once, and a synchronous write keeps their calls apart.
+              appendFileSync(path.join(folder, FIELD_MANAGERS_SCRIPT), head + call, { mode: 0o600 });
+            }
             for (const remark of file.remarks)
               filesByRemark.set(remark, [...(filesByRemark.get(remark) ?? []), file.path]);
           },
         );
       },
     );
+    if (result.files === 0 && result.madeAgain.size === 0)
+      throw new CliError('export.nothing', `no object in ${view.title} has these labels`);
+    const laterFolders = [...new Set(writtenManifestFiles.map((file) => file.path.split('/', 1)[0]!))]
+      .filter((name) => name !== '1-cluster')
+      .sort();
     const nodeRestoreScript = result.nodeCommands.map((command) => `${command}\n`).join('');
     if (nodeRestoreScript !== '')
       await writeExportedFile(folder, { path: NODES_SCRIPT, bytes: Buffer.from(nodeRestoreScript) });
@@ -117,7 +113,14 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
                 ...buildApplyCommands(writtenManifestFiles, {
                   all: ['-R', '-f', folder],
                   definitions: ['-R', '-f', path.join(folder, '1-cluster')],
+                  rest:
+                    laterFolders.length === 0
+                      ? []
+                      : ['-R', ...laterFolders.flatMap((name) => ['-f', path.join(folder, name)])],
                 }).map((line) => `  ${line}`),
+                ...(fieldManagerPatchCount === 0
+                  ? []
+                  : [`  ${formatShellCommand(['sh', path.join(folder, FIELD_MANAGERS_SCRIPT)])}`]),
               ]),
           ...(nodeRestoreScript === ''
             ? []
@@ -130,6 +133,51 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
     return result.raw.some(({ error }) => error !== undefined) ? PARTIAL_SUCCESS : 0;
   });
 };
+
+/** Returns the keys that the arguments select, and warns about each namespace that has lost objects. */
+async function selectEntries(
+  view: KeyView,
+  readWithThaw: ReadWithThaw,
+  { arguments: [, prefixArgument], options, report, signal }: Invocation<typeof exportOptions>,
+): Promise<KeyEntry[]> {
+  const entriesPerNamespace: KeyEntry[][] = [];
+  for (const namespace of options.namespace.length === 0 ? [undefined] : new Set(options.namespace)) {
+    const entries = await readWithThaw(
+      async () => listChunksForEntries(await listEntriesToThawForNameLookup(view, namespace)),
+      async () => {
+        const range = await resolveKeyRange([view], prefixArgument, namespace, options.prefix).catch(
+          rethrowAsNothingToExport,
+        );
+        await requireOneKubernetesCluster(view, range);
+        const hasSelectedKind = await createKindKeyFilter(options.kind, {
+          prefixes: view.kubernetesPrefixes,
+          loadCustomResources: () => readCustomResourceTypes(view),
+        });
+        const isSelected = (key: string): boolean => isInKeyRange(range, key) && hasSelectedKind(key);
+        const stateBeforeDeletion =
+          namespace === undefined ? undefined : await findRevisionBeforeDeletion(view, isSelected, namespace);
+        if (stateBeforeDeletion !== undefined)
+          report.warn(formatDeletionWarning(namespace!, view, stateBeforeDeletion));
+        return (await listEntriesWithPrefix(view, range.prefix, signal)).filter(({ latin1Key }) =>
+          isSelected(latin1Key),
+        );
+      },
+    );
+    entriesPerNamespace.push(entries);
+  }
+  // A cluster-wide object that is given by its name matches for each namespace.
+  return [...new Map(entriesPerNamespace.flat().map((entry) => [entry.latin1Key, entry])).values()];
+}
+
+const FIELD_MANAGERS_SCRIPT = 'field-managers.sh';
+const FIELD_MANAGERS_SCRIPT_HEAD = `# Gives the fields of the objects that \`kubectl create\` has created back to Helm, kubectl apply and their other managers.
+set -eu
+cd "$(dirname "$0")"
+restore() {
+  managers=$(kubectl get -f "$1" --show-managed-fields -o 'jsonpath={.metadata.managedFields[*].manager}' </dev/null)
+  case "$managers" in *kubectl-create*) kubectl patch -f "$1" --type merge --patch-file /dev/stdin ;; esac
+}
+`;
 
 /** kubectl ignores this extension, so it does not try to apply the script. */
 const NODES_SCRIPT = 'nodes.sh';

@@ -6,9 +6,10 @@ import {
   type RestorePointCatalog,
   type RestorePoints,
 } from '@etcd-kloset/catalog';
-import { ChangeLogVersions, formatKey, decodeLatin1 } from '@etcd-kloset/inspect';
+import { ChangeLogVersions, formatKey, decodeLatin1, listCandidateKeysForName } from '@etcd-kloset/inspect';
 import { type Cluster, requireKnownClusterName, selectClusters } from '@etcd-kloset/kloset';
 import { getRevisionRange } from '@etcd-kloset/restore';
+import { listKubernetesKeyPrefixes } from '@etcd-kloset/snapshot-io';
 import { type Action } from '../commands/command.ts';
 import { type restorePointsOptions } from '../commands/restore-points.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
@@ -71,16 +72,29 @@ export const printRestorePoints: Action<typeof restorePointsOptions> = async (in
 async function printChangesUnderPrefix(
   catalogs: readonly ClusterCatalog[],
   prefix: Uint8Array,
-  { report, signal }: RestorePointsInvocation,
+  { arguments: [prefixArgument], options, report, signal }: RestorePointsInvocation,
 ): Promise<void> {
   const changesPerPeriod: PrefixChanges[] = [];
   for (const { cluster, validSnapshots } of catalogs) {
     const changeLog = await ChangeLogVersions.read(cluster, validSnapshots, signal);
-    for await (const periodChanges of listPrefixChanges(
-      { cluster, summaries: validSnapshots, changeLog, signal },
-      prefix,
-    ))
-      changesPerPeriod.push(periodChanges);
+    const kubernetesSnapshot = validSnapshots.findLast(({ kubernetes }) => (kubernetes?.keys ?? 0) > 0);
+    const keysOfKubectlName = await listCandidateKeysForName(prefixArgument!, {
+      prefixes:
+        kubernetesSnapshot === undefined || options.prefix === true
+          ? []
+          : listKubernetesKeyPrefixes(kubernetesSnapshot),
+      loadCustomResources: () => Promise.resolve([]),
+    });
+    const foldersOfKind = keysOfKubectlName.filter((key) => key.endsWith('/')).map((key) => Buffer.from(key));
+    for (const candidatePrefix of [prefix, ...foldersOfKind]) {
+      const earlierCount = changesPerPeriod.length;
+      for await (const periodChanges of listPrefixChanges(
+        { cluster, summaries: validSnapshots, changeLog, signal },
+        candidatePrefix,
+      ))
+        changesPerPeriod.push(periodChanges);
+      if (changesPerPeriod.length > earlierCount) break;
+    }
   }
   if (changesPerPeriod.length === 0)
     report.note(`no key under ${formatKey(decodeLatin1(prefix))} was changed`);
@@ -129,6 +143,11 @@ function describeLargestDeletion(changes: readonly PrefixChanges[]): string {
     .at(-1)!;
   if (largestDeletion === undefined) return '';
   const { revision, keys: deletedKeyCount } = largestDeletion;
+  // Kubernetes deletes one key in each revision, so no deletion is larger than another.
+  if (deletedKeyCount === 1 && changes.reduce((sum, { deleted }) => sum + deleted, 0) > 1) {
+    const busiest = changes.toSorted((a, b) => a.deleted - b.deleted).at(-1)!;
+    return `\n\nThe keys were deleted one at a time. The period with the most deletions has ${formatCount(busiest.deleted)}, and the state before the first of them is snapshot ${busiest.summary.id} with --revision ${busiest.largestDeletion!.revision - 1}.`;
+  }
   return `\n\nThe largest deletion removed ${formatCountWithNoun(deletedKeyCount, 'key')} at revision ${formatCount(revision)}. The state just before it is snapshot ${summary.id} with --revision ${revision - 1}.`;
 }
 

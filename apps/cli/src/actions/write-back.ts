@@ -41,6 +41,7 @@ import { requireUserConfirmation } from '../output/confirmation.ts';
 import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
 import { UsageError } from '../usage-error.ts';
+import { requireReadableSecrets } from '../write-back/require-readable-secrets.ts';
 import { requireSameCluster } from '../write-back/require-same-cluster.ts';
 import {
   buildResumeCommand,
@@ -147,6 +148,10 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       };
       const previewText = formatPreview(writeBackContext);
       refuseKubernetesObjects(writeBackContext, invocation);
+      if (options.bypassApiServer === true)
+        await readWithThaw(listNeededChunks, () =>
+          requireReadableSecrets(writeBackContext, options.encryptionConfig),
+        );
       if (options.dryRun === true || remainingWritePlan.writes.length === 0) {
         report.answer(buildJsonResult(writeBackContext), () => previewText);
         return options.dryRun === true || remainingWritePlan.changed.length === 0 ? 0 : PARTIAL_SUCCESS;

@@ -1,6 +1,7 @@
 import { toFlagName, toEnvVariableName } from '../options/option.ts';
 import { buildProgram } from '../program.ts';
 import { allCommands, helpSections, shownCommands } from './all-commands.ts';
+import { exportOptions } from './export.ts';
 
 describe('the commands', () => {
   it('are listed in four sections, without the hidden aliases', async () => {
@@ -64,6 +65,8 @@ describe('the commands', () => {
     const kinds = new Map<string, string>();
     for (const { options } of allCommands) {
       for (const [name, option] of Object.entries(options)) {
+        // `export` takes several namespaces, and one namespace means the same as in the other commands.
+        if (option.commandLineOnly || (options === exportOptions && name === 'namespace')) continue;
         for (const variable of [name, ...option.aliases].map(toEnvVariableName)) {
           expect(kinds.get(variable) ?? option.kind).toBe(option.kind);
           kinds.set(variable, option.kind);

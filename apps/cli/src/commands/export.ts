@@ -1,5 +1,6 @@
 import { asOfOption, prefixOption } from '../options/shared-options.ts';
-import { flagOption, asRequired, valueOption } from '../options/option.ts';
+import { flagOption, asRequired, listOption, valueOption } from '../options/option.ts';
+import { selectionOptions } from '../options/selection-options.ts';
 import { defineCommand } from './command.ts';
 import { manifestOptions, objectOptions } from './get.ts';
 import { inspectOptions } from './inspect-options.ts';
@@ -18,9 +19,11 @@ export const exportOptions = {
     'include objects that controllers recreate, such as the pods of a deployment, endpoints and nodes',
   ),
   ...manifestOptions,
-  namespace: valueOption('NAME', 'export all objects of this Kubernetes namespace', undefined, {
+  namespace: listOption('NAME', 'only the objects of these Kubernetes namespaces', undefined, {
     letter: 'n',
+    commas: true,
   }),
+  ...selectionOptions,
   encryptionConfig,
   ...prefixOption,
   ...inspectOptions,
@@ -30,7 +33,7 @@ export const exportOptions = {
 export const exportCommand = defineCommand({
   name: 'export',
   about: 'export Kubernetes objects from a snapshot as YAML manifests',
-  details: `The files are grouped by namespace and kind, in an order that works for \`kubectl apply -R -f
+  details: `The files are grouped by namespace and kind, in an order that works for \`kubectl create -R -f
 DIR\`. Values that are not Kubernetes objects are written unchanged. The exit code is 5 if values that
 Kubernetes encrypted could not be decrypted.`,
   arguments: [

@@ -51,7 +51,7 @@ export const getOptions = {
     ]),
   ),
   manifest: flagOption(
-    'print a manifest for `kubectl apply -f -`, without the fields that the API server sets',
+    'print a manifest for `kubectl create -f -`, without the fields that the API server sets',
   ),
   ...manifestOptions,
   allVersions: flagOption('print every version of the key in the snapshot, the newest last'),
@@ -74,7 +74,7 @@ YAML.`,
   examples: [
     {
       what: 'restore a deleted deployment',
-      line: 'get latest deployment/web -n shop --manifest --store /srv/backups/etcd --key-file me.key | kubectl apply -f -',
+      line: 'get latest deployment/web -n shop --manifest --store /srv/backups/etcd --key-file me.key | kubectl create -f -',
     },
   ],
   load: async () => (await import('../actions/get.ts')).get,

@@ -12,7 +12,12 @@ function usageForms(name: string, given: readonly Argument[]): readonly string[]
 }
 
 /** Flags that were released with one value and are repeatable today. Commands that give them once keep working. */
-const MADE_REPEATABLE = ['api-key --role VALUE (required)', 'services api-key --role VALUE (required)'];
+const MADE_REPEATABLE = [
+  'api-key --role VALUE (required)',
+  'services api-key --role VALUE (required)',
+  'export --namespace VALUE',
+  'export -n VALUE',
+];
 
 /** Users' scripts and systemd units rely on these names. */
 it('the command line has every command, argument, flag and variable that was released', () => {

@@ -46,7 +46,8 @@ keys under the prefix changed, and the revision before the largest deletion; thi
   arguments: [
     {
       name: '[PREFIX]',
-      about: 'only keys under this prefix, such as /tenant-a/ (default: all)',
+      about:
+        'only keys under this prefix, such as /tenant-a/, or of a kind, such as deployments (default: all)',
       completes: 'nothing',
     },
   ],

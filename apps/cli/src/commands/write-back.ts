@@ -42,6 +42,12 @@ export const writeBackOptions = {
     'writePastTheApiServer',
     confirmationFlag('write Kubernetes objects directly to etcd, bypassing the API server'),
   ),
+  encryptionConfig: valueOption(
+    'FILE',
+    "the API server's current EncryptionConfiguration, to show that it can read Secrets that have an older key",
+    undefined,
+    { completes: 'file', commandLineOnly: true },
+  ),
   ...etcdOptions,
   ...spoolOption,
   ...inspectOptions,

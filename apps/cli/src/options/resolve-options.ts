@@ -46,6 +46,19 @@ export function resolveOptions<O extends Options>(
   return { values: values as OptionValues<O>, sourceOf: (name) => sourceByOptionName.get(name) ?? 'default' };
 }
 
+/** Returns a warning for each option that takes one value and was given several. It shows no value, because that may be secret. */
+export function listRepeatedOptionWarnings(
+  options: Options,
+  parsedCommand: Pick<Command, 'getOptionValue'>,
+): string[] {
+  return Object.entries(options).flatMap(([name, { kind }]) => {
+    const valueCount = new Set([parsedCommand.getOptionValue(name) as unknown].flat()).size;
+    return kind === 'value' && valueCount > 1
+      ? `${toFlagName(name)} takes one value, but was given ${valueCount}. Only the last one is used`
+      : [];
+  });
+}
+
 type SourcedValue = { readonly value: unknown; readonly source: Source } | undefined;
 
 /** Reads one option from the command line or the environment. @throws UsageError */
@@ -66,7 +79,8 @@ function readFromCommandLine(name: string, option: Option<unknown>, raw: unknown
   const source = 'command line';
   if (option.kind === 'flag') return { value: raw as boolean, source };
   const parseValue = (text: string): unknown => parseOptionValue(option, text, toFlagName(name));
-  if (option.kind === 'value') return { value: parseValue(raw as string), source };
+  if (option.kind === 'value')
+    return { value: parseValue([raw as string | string[]].flat().at(-1)!), source };
   const rawListValues = raw as readonly string[];
   return {
     value: (option.commas

@@ -18,7 +18,7 @@ export async function loadValueDecryptor(
   return createValueDecryptor(snapshots, await Promise.all(files.map(readEncryptionConfig)), signal);
 }
 
-async function readEncryptionConfig(file: string): Promise<string> {
+export async function readEncryptionConfig(file: string): Promise<string> {
   const bytes = await readFile(file).catch((cause: unknown) => {
     throw new KubernetesError('encryption-config.bad', `The file ${file} cannot be read.`, {
       advice: 'Check the path and the permissions.',

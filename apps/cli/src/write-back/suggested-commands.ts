@@ -134,7 +134,7 @@ export function formatApiServerAdvice(
   ];
   const commandLines = getOrExportArgumentLists.map(
     (command) =>
-      `  ${formatShellCommand([PROGRAM, ...command, ...storeAndKeyArguments])}${canListKeysIndividually ? ' | kubectl apply -f -' : ''}`,
+      `  ${formatShellCommand([PROGRAM, ...command, ...storeAndKeyArguments])}${canListKeysIndividually ? ' | kubectl create -f -' : ''}`,
   );
   return [
     ...(backedUpObjects.length === 0

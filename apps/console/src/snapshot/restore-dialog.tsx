@@ -209,9 +209,10 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
             </>
           )}
           <Text size="sm" mb={-10}>
-            Review the file, then apply it. The console does not write to the cluster.
+            Review the file, then create its objects. Objects that exist are left alone. The console does not
+            write to the cluster.
             {commands.apply.length > 1 &&
-              ' The first command creates the custom resource definitions, and reports their objects as unknown kinds.'}
+              ' The first command reports custom resources as unknown kinds, and the last one reports the other objects as existing.'}
           </Text>
           <Command text={commands.apply.join('\n')} label="Apply" />
           <TextViewer text={yaml} />
@@ -225,7 +226,6 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
 function adaptCliRemarkToDialog(text: string): string {
   return text
     .replace(/\(--recreate (\w+)\)/, '(or turn on “Recreate $1”)')
-    .replace(/Add (--server-side .*)\.$/, 'The command below therefore has `$1`.')
     .replace(/^without (\S+)$/, 'The field `$1` was removed.');
 }
 

@@ -13,12 +13,13 @@ export { rankForApply } from './objects/apply-order.ts';
 export { findExternalStateAdvice } from './objects/external-state-warnings.ts';
 export { findRecreatingComponent } from './objects/automatically-recreated-objects.ts';
 export {
+  buildFieldManagerPatch,
   extractReleaseVolumeCommand,
   type Recreatable,
   toManifest,
   type ManifestOptions,
-  TOO_LARGE_REMARK,
 } from './objects/manifest.ts';
+export { hasLabels } from './objects/has-labels.ts';
 export { typeHasSecretFields, maskSecrets } from './objects/mask-secrets.ts';
 export { buildNodeCommands } from './objects/node-label-and-taint-commands.ts';
 export { isNoisyResource, withoutManagedFields, withoutNoise } from './objects/noisy-fields.ts';

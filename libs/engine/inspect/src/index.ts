@@ -47,6 +47,7 @@ export {
   listEntriesWithPrefix,
   listEntriesToThawForNameLookup,
   findEntry,
+  createKindKeyFilter,
   createNamespaceKeyFilter,
   isInKeyRange,
   findEntriesByName,

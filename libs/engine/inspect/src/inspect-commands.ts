@@ -61,7 +61,7 @@ export function buildInspectCommands(
         ...pointArguments,
         ...sourceArguments,
       ),
-      manifest: `${formatCommand('get', reference, formatKeyArgument(key), ...namespaceArguments, '--manifest', ...pointArguments, ...sourceArguments)} | kubectl apply -f -`,
+      manifest: `${formatCommand('get', reference, formatKeyArgument(key), ...namespaceArguments, '--manifest', ...pointArguments, ...sourceArguments)} | kubectl create -f -`,
       versions: formatCommand(
         'get',
         reference,

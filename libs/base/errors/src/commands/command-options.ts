@@ -64,7 +64,7 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'heartbeat' | 'notify' | 'interval' | 'hostCredentials' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'member' | 'sshProgram' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'keyFile' | 'passphraseFile'>;
   'init':
-    & Flags<'classic' | 'json' | 'quiet'>
+    & Flags<'classic' | 'allowRetiredKeys' | 'json' | 'quiet'>
     & Values<'copyKeysFrom' | 'store' | 'retryTimeout' | 'asOf'>
     & Lists<'recipient' | 'passphraseFile' | 'generateIdentity'>;
   'backup':
@@ -89,7 +89,7 @@ export interface CommandOptions {
     & Lists<'ssh' | 'apiServers' | 'rejoin' | 'keyFile' | 'passphraseFile'>;
   'write-back':
     & Flags<'prefix' | 'overwrite' | 'deleteExtra' | 'withLeases' | 'makePermanent' | 'dryRun' | 'yes' | 'bypassApiServer' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'resume' | 'targetCluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'resume' | 'targetCluster' | 'encryptionConfig' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'endpoints' | 'keyFile' | 'passphraseFile'>;
   'drill':
     & Flags<'allowRetiredKeys' | 'record' | 'cache' | 'json' | 'quiet'>
@@ -117,8 +117,8 @@ export interface CommandOptions {
     & Lists<'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'export':
     & Flags<'all' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet' | 'allowRetiredKeys'>
-    & Values<'output' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
-    & Lists<'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
+    & Values<'output' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
+    & Lists<'recreate' | 'namespace' | 'kind' | 'label' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'diff':
     & Flags<'summary' | 'includeNoise' | 'showSecrets' | 'prefix' | 'allowRetiredKeys' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
     & Values<'revision' | 'time' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>

@@ -55,7 +55,7 @@ status: { replicas: 3 }`),
     },
     removed: ['metadata.ownerReferences'],
     remarks: [
-      'The object was already being deleted.',
+      'The object was already being deleted, and no manifest can stop that.',
       'Its owner references were removed, because an outdated owner UID would get it garbage-collected immediately.',
     ],
   });
@@ -200,7 +200,7 @@ spec: { volumeName: pvc-1 }`),
   ).toEqual({
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
-    metadata: { name: 'data' },
+    metadata: { name: 'data', finalizers: ['kubernetes.io/pvc-protection'] },
     spec: { volumeName: 'pvc-1' },
   });
   expect(

@@ -33,7 +33,7 @@ export interface ManifestOptions {
 const NOTHING_KNOWN: KnownTypes = { apiServices: new Set(), customResources: [] };
 
 /**
- * Turns a stored object into a manifest for `kubectl apply -f -`. It removes the fields that the server sets,
+ * Turns a stored object into a manifest for `kubectl create -f -`. It removes the fields that the server sets,
  * and those that would get the object rejected or immediately deleted.
  */
 export function toManifest(
@@ -67,7 +67,7 @@ export function toManifest(
 
 /** The remark for an object that is too large for client-side `kubectl apply`. */
 export const TOO_LARGE_REMARK =
-  'The object is too large for the annotation that a plain kubectl apply writes. Add --server-side --force-conflicts.';
+  'The object is too large for the annotation that a plain kubectl apply writes. Use kubectl create.';
 
 const FREE_VOLUME = 'To free it, run: ';
 
@@ -104,6 +104,23 @@ interface CleanupContext {
   readonly recreate: readonly Recreatable[];
 }
 
+/** The annotation with which `kubectl apply` decides which fields it manages. */
+export const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
+
+/**
+ * Returns the merge patch that gives the fields of an object that was created from its manifest back to their managers.
+ * A manifest cannot do that, because kubectl and the API server record the creator as the manager of every field.
+ */
+export function buildFieldManagerPatch(storedObject: JsonObject): JsonObject | undefined {
+  const managedFields = getAtPath(storedObject, 'metadata', 'managedFields');
+  const lastApplied = getAtPath(storedObject, 'metadata', 'annotations', LAST_APPLIED);
+  const metadata = {
+    ...(managedFields !== undefined && { managedFields }),
+    ...(lastApplied !== undefined && { annotations: { [LAST_APPLIED]: lastApplied } }),
+  };
+  return Object.keys(metadata).length === 0 ? undefined : { metadata };
+}
+
 const SET_BY_SERVER =
   'uid resourceVersion generation creationTimestamp deletionTimestamp deletionGracePeriodSeconds selfLink managedFields clusterName'.split(
     ' ',
@@ -113,7 +130,7 @@ const SET_BY_SERVER =
  * Annotations in which Kubernetes components keep their own state. They would be misleading on a new object.
  */
 const INTERNAL_ANNOTATIONS = [
-  'kubectl.kubernetes.io/last-applied-configuration',
+  LAST_APPLIED,
   ...['revision', 'revision-history', 'desired-replicas', 'max-replicas'].map(
     (name) => `deployment.kubernetes.io/${name}`,
   ),
@@ -128,15 +145,19 @@ const INTERNAL_ANNOTATIONS = [
 ];
 
 /**
- * Kubernetes adds its own finalizers again. Other finalizers belong to the user or to an operator, and are
- * kept.
+ * The finalizers that belong to a running deletion or Job. All others are kept: a manifest without a protective finalizer
+ * would finish the deletion of an object that it overwrites, which can erase a volume.
  */
-const OWN_FINALIZER = /(^|\.)(kubernetes|k8s)\.io\/|^(foregroundDeletion|orphan|kubernetes)$/;
+const TRANSIENT_FINALIZERS = new Set<Json>([
+  ...['foregroundDeletion', 'orphan'],
+  ...['customresourcecleanup.apiextensions.k8s.io', 'batch.kubernetes.io/job-tracking'],
+]);
 
 function cleanMetadata(mutableManifest: Draft, removedFieldPaths: string[], remarks: string[]): void {
   const metadata = getObjectField(mutableManifest, 'metadata');
   if (metadata === undefined) return;
-  if (metadata['deletionTimestamp'] !== undefined) remarks.push('The object was already being deleted.');
+  if (metadata['deletionTimestamp'] !== undefined)
+    remarks.push('The object was already being deleted, and no manifest can stop that.');
   deleteFields(metadata, SET_BY_SERVER);
   if (metadata['name'] !== undefined) delete metadata['generateName'];
   if (metadata['ownerReferences'] !== undefined) {
@@ -147,7 +168,7 @@ function cleanMetadata(mutableManifest: Draft, removedFieldPaths: string[], rema
     );
   }
   deleteNestedFields(metadata, 'annotations', INTERNAL_ANNOTATIONS);
-  filterListField(metadata, 'finalizers', (name) => typeof name !== 'string' || !OWN_FINALIZER.test(name));
+  filterListField(metadata, 'finalizers', (name) => !TRANSIENT_FINALIZERS.has(name));
 }
 
 /** Returns the kind and its group in kubectl's notation, such as `Pod` or `Job.batch`. */

@@ -1,6 +1,8 @@
 import { hash } from 'node:crypto';
 import {
+  buildFieldManagerPatch,
   decodeObject,
+  hasLabels,
   type JsonObject,
   KubernetesError,
   findRecreatingComponent,
@@ -21,18 +23,22 @@ interface ExportOptions extends ManifestOptions {
   readonly opener: ValueDecryptor;
   /** Also exports objects that controllers recreate. Default: false. */
   readonly all?: boolean | undefined;
+  /** Exports only the objects that have these labels. */
+  readonly labels?: Parameters<typeof hasLabels>[1] | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface ExportedFile {
   /**
-   * Relative to the export folder, with forward slashes. `kubectl apply -R -f` applies files in path order.
+   * Relative to the export folder, with forward slashes. `kubectl create -R -f` applies files in path order.
    */
   readonly path: string;
   readonly bytes: Uint8Array;
   readonly key: KeyEntry;
   /** Notes on removed fields, and on surprising effects of applying the file. */
   readonly remarks: readonly string[];
+  /** See `buildFieldManagerPatch`. */
+  readonly fieldManagerPatch?: JsonObject | undefined;
 }
 
 export interface ExportResult {
@@ -55,7 +61,7 @@ export interface ExportResult {
 }
 
 /**
- * Produces one file per entry: a manifest for `kubectl apply` for a Kubernetes object, and the raw value for
+ * Produces one file per entry: a manifest for `kubectl create` for a Kubernetes object, and the raw value for
  * any other key.
  *
  * @param write is awaited before the next value is read
@@ -68,6 +74,7 @@ export async function exportObjects(
     all: includesAutoRecreated = false,
     types: servedApiTypes,
     recreate: resourcesToRecreate = [],
+    labels = [],
     signal,
   }: ExportOptions,
   write: (file: ExportedFile) => Promise<void>,
@@ -87,6 +94,7 @@ export async function exportObjects(
         parsedKey === undefined || plaintext instanceof Error ? undefined : decodeObject(plaintext);
       if (parsedKey !== undefined && decodedObject !== undefined) {
         const { object, kind } = decodedObject;
+        if (!hasLabels(object, labels)) return;
         const isAutoRecreated =
           findRecreatingComponent(object) !== undefined ||
           (resourcesToRecreate.includes('volumes') && isClaimedVolume(object));
@@ -108,9 +116,12 @@ export async function exportObjects(
           bytes: Buffer.from(toYaml(manifest)),
           key: keyEntry,
           remarks: notes,
+          fieldManagerPatch: buildFieldManagerPatch(object),
         });
         return;
       }
+      // The labels of an undecoded object are unknown, so it is exported with a warning. Other keys have no labels.
+      if (parsedKey === undefined && labels.length > 0) return;
       if (parsedKey !== undefined) {
         const error = plaintext instanceof KubernetesError ? plaintext : undefined;
         undecodedValueReports.push({

@@ -1,3 +1,4 @@
+import { UsageError } from '@etcd-kloset/errors';
 import {
   parseResourceFromCrd,
   decodeObject,
@@ -228,6 +229,28 @@ export function createNamespaceKeyFilter(
       (parsedKey?.resource === 'namespaces' && parsedKey.name === namespace)
     );
   };
+}
+
+/**
+ * Returns a predicate that matches the keys of these kinds, or all keys if no kind is given.
+ *
+ * @throws UsageError if a kind is unknown, so that a typo does not look like an empty result
+ */
+export async function createKindKeyFilter(
+  kinds: readonly string[],
+  options: Omit<PlaceOptions, 'namespace'>,
+): Promise<(key: string) => boolean> {
+  const folders: string[] = [];
+  for (const kind of kinds) {
+    const candidateKeys = kind.includes('/') ? [] : await listCandidateKeysForName(kind, options);
+    if (candidateKeys.length === 0)
+      throw new UsageError(
+        `${kind} is not a kind of this cluster.`,
+        'Name it as for kubectl, such as deployments or widgets.example.com.',
+      );
+    folders.push(...candidateKeys);
+  }
+  return (key) => kinds.length === 0 || folders.some((folder) => key.startsWith(folder));
 }
 
 interface PlaceOptions {
