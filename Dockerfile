@@ -46,6 +46,7 @@ COPY libs/database/etcd/package.json libs/database/etcd/
 COPY libs/database/hosts/package.json libs/database/hosts/
 COPY libs/base/http/package.json libs/base/http/
 COPY libs/engine/inspect/package.json libs/engine/inspect/
+COPY libs/engine/revert/package.json libs/engine/revert/
 COPY libs/services/jobs/package.json libs/services/jobs/
 COPY libs/store/kloset/package.json libs/store/kloset/
 COPY libs/database/kubernetes/package.json libs/database/kubernetes/

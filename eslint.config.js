@@ -41,6 +41,7 @@ const features = [
   'retention',
   'audit',
   'restore-plan',
+  'revert',
   'replication',
   'tasks',
   'health',

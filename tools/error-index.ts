@@ -32,6 +32,7 @@ const AREA_PAGES: readonly (readonly [areas: string, link: string])[] = [
   ['restore', '[Restore](../restore.md)'],
   ['restore-run', '[Restore a hosted control plane](../services/restore-run.md)'],
   ['forget prune retention', '[Retention](../retention.md)'],
+  ['revert', '[Revert a mistake](../revert.md)'],
   ['setup', '[Getting started](../getting-started.md)'],
   ['storage store', '[Storage](../stores.md)'],
   ['thaw', '[Cold storage](../stores/cold.md)'],

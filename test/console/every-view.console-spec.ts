@@ -6,6 +6,7 @@ const VIEWS = [
   '',
   'add-cluster',
   'clusters/shop-us',
+  'clusters/shop-us/changes',
   'clusters/shop-us/deleted',
   'clusters/shop-us/settings',
   'clusters/payments-staging/drills',

@@ -169,7 +169,8 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
       follower.process.kill();
       await follower.result;
     }
-    await expectOnPage('restore-objects', 'status', 'status --max-age 2h', 1);
+    await expectOnPage('revert', 'status', 'status --max-age 2h', 1);
+    await expectOnPage('revert', 'bursts', 'revert');
     await expectOnPage(
       'restore-objects',
       'export',

@@ -1,5 +1,4 @@
 import { execFileSync } from 'node:child_process';
-import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -105,7 +104,7 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
     expect(await listDeletions()).toEqual([]);
   });
 
-  it('exports only a deleted namespace, and acknowledges the deletion', async () => {
+  it('offers to revert a deleted namespace, and acknowledges the deletion', async () => {
     await put(keysIn('/app/', 10));
     for (const name of ['shop', 'blog']) {
       await client.put(
@@ -121,10 +120,15 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
     await client.txn([{ delete: '/registry/configmaps/shop/web' }, { delete: '/registry/namespaces/shop' }]);
     const { remedy } = (await listDeletions())[0]!;
     expect((await run('status')).stderr).toContain(remedy.replace(/\n */g, '\n  '));
-    expect(await runPrinted(remedy, 0)).toMatchObject({ code: 0 });
-    const folder = path.join(at.folder, /--output (\S+)/.exec(remedy)![1]!);
-    const manifests = (await readdir(folder, { recursive: true })).filter((name) => name.endsWith('.yaml'));
-    expect(manifests).toEqual([expect.stringContaining('shop'), expect.stringContaining('shop')]);
+    expect(remedy).toMatch(/^ {2}etcd-kloset revert 'deletion\/\S+' --store /m);
+    // The command is complete, and only lacks a cluster. test/compat runs it against one.
+    expect(await runPrinted(remedy, 0, '--kubeconfig', path.join(at.folder, 'none'))).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/kubeconfig .* does not exist/) as string,
+    });
+    expect((await run('revert')).stdout).toMatch(
+      / deleted in shop\n {2}etcd-kloset revert \d+\.\.\d+ --namespace shop /,
+    );
     expect(await runPrinted(remedy, 1)).toMatchObject({ code: 0 });
     expect(await listDeletions()).toEqual([]);
   });

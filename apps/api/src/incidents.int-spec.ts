@@ -143,9 +143,28 @@ await describeWith(tools, 'the incident routes', ([program]) => {
     );
   });
 
+  it('list the bursts of changes with their commands, within the key prefixes of the caller', async () => {
+    const list = async (key: CallOptions['key']) =>
+      (await call(system.api, 'listBursts', 200, { key, params })).body.items;
+    const [change, deletion] = await list('reader');
+    expect(change!.changes[0]).toEqual({
+      object: 'configmaps shop/prices',
+      change: 'changed',
+      fields: ['data.colour'],
+    });
+    expect(deletion).toMatchObject({
+      summary: expect.stringMatching(/^25 secrets, 2 configmaps, .* deleted in 2 namespaces$/) as string,
+      command: expect.stringMatching(
+        `^etcd-kloset revert ${beforeDeletion}\\.\\.\\d+ .*--store STORE --cluster prod$`,
+      ) as string,
+    });
+    const visible = (await list('shop-reader')).flatMap(({ changes }) => changes.map(({ object }) => object));
+    expect(new Set(visible)).toEqual(new Set(['configmaps shop/prices', 'configmaps shop/recreated']));
+  });
+
   it('show a limited API key nothing outside its key prefixes and its clusters', async () => {
     expect(await searchKeys({}, 'shop-reader')).toEqual([PRICES]);
-    for (const operation of ['readTimeline', 'resolveRestorePoint', 'searchDeleted'] as const)
+    for (const operation of ['readTimeline', 'resolveRestorePoint', 'searchDeleted', 'listBursts'] as const)
       await call(system.api, operation, 404, { key: 'red-reader', params });
   });
 

@@ -41,6 +41,8 @@ type CliErrorCode =
   | 'recover.not-agreed'
   /** The user did not confirm the plan of a `policy` command. */
   | 'policy.not-agreed'
+  /** The user did not confirm the plan of a revert. */
+  | 'revert.not-agreed'
   /** There is no store at this address. */
   | 'setup.no-store'
   /** The operator did not confirm the plan, or a risk that it has. */

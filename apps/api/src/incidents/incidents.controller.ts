@@ -43,4 +43,14 @@ export class IncidentsController {
         await this.incidents.searchDeletedKeys(caller, params.cluster, query, createCloseSignal(response)),
       );
   }
+
+  /** The response is sent directly, for the same reason. */
+  @Operation(routes.listBursts)
+  async listBursts(
+    @Input() { params, query }: InputOf<typeof routes.listBursts>,
+    @Caller() caller: Principal,
+    @Res() response: Response,
+  ): Promise<void> {
+    response.status(200).json(await this.incidents.listBursts(caller, params.cluster, query));
+  }
 }

@@ -6,14 +6,18 @@ import {
 } from '@etcd-kloset/catalog';
 import { toTextOrBase64Field } from '@etcd-kloset/inspect';
 import { parseObjectKey } from '@etcd-kloset/kubernetes';
-import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
+import { BOOT, type Boot, hasRole, type Principal } from '@etcd-kloset/platform';
 import { previewRestorePoint } from '@etcd-kloset/restore-plan';
+import { listBursts, resolvePeriod, toBurstDocument, withHistory } from '@etcd-kloset/revert';
 import { DAY_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { LATEST } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/incidents.ts';
+import { tooManyReadsError } from '../http/concurrency-limits.ts';
 import { SnapshotReaderService } from '../inspection/snapshot-reader.service.ts';
+import { toShareableStoreAddress } from '../problems/notified-address.ts';
+import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
 import { createKeyMatcher } from './key-search.ts';
@@ -27,6 +31,7 @@ export class IncidentsService {
   @Inject(SnapshotFinderService) private readonly finder!: SnapshotFinderService;
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
   @Inject(SnapshotReaderService) private readonly reader!: SnapshotReaderService;
+  @Inject(ReadLimitsService) private readonly readLimits!: ReadLimitsService;
 
   async readActivityTimeline(
     caller: Principal,
@@ -75,6 +80,40 @@ export class IncidentsService {
       () => this.restorePoints.readCatalog({ cluster, store }),
     );
     return { ...preview, cluster, store, snapshot, time: time.toISOString(), warnings: [...warnings] };
+  }
+
+  async listBursts(
+    caller: Principal,
+    name: string,
+    query: InputOf<typeof routes.listBursts>['query'],
+  ): Promise<routes.BurstsView> {
+    const { cluster, store } = await this.finder.find(caller, LATEST, { cluster: name, store: query.store });
+    const catalog = await this.restorePoints.readCatalog({ cluster, store });
+    const period = resolvePeriod(catalog, { since: resolveNowKeyword(query.since) });
+    const { bursts, total } = await withHistory(
+      period,
+      (snapshot, revision, work) =>
+        this.reader.withSnapshot(
+          caller,
+          { snapshot, revision, cluster, store },
+          async ({ view, cachedView }) => work({ view, decryptor: await cachedView.loadDecryptor() }),
+        ),
+      async (history) => {
+        const { releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
+        return listBursts(history).finally(releaseSlot);
+      },
+    );
+    // As with the commands of problems, only operators see the address of a store.
+    const address = hasRole(caller, 'operator')
+      ? await toShareableStoreAddress(this.boot.stores.config(store).url)
+      : 'STORE';
+    return {
+      cluster,
+      store,
+      until: period.findWriteTime(period.to).toISOString(),
+      items: bursts.map((burst) => toBurstDocument(burst, { store: address, cluster })),
+      total,
+    };
   }
 
   async searchDeletedKeys(

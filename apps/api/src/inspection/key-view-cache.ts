@@ -149,6 +149,8 @@ export function restrictView(caller: Principal, view: KeyView): KeyView {
     listKeyVersions: async (key) => (isVisible(decodeLatin1(key)) ? view.listKeyVersions(key) : []),
     listDeletedKeys: async (isWanted, withRecreated) =>
       (await view.listDeletedKeys?.((key) => isVisible(key) && isWanted(key), withRecreated)) ?? [],
+    listVersionsOfChangedKeys: async (afterRevision, isWanted) =>
+      (await view.listVersionsOfChangedKeys?.(afterRevision, (key) => isVisible(key) && isWanted(key))) ?? [],
     close: () => view.close(),
   };
 }

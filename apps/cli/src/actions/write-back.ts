@@ -393,7 +393,7 @@ function noSuchKeyError(keyArgument: string, [snapshotView]: readonly [KeyView, 
         '`etcd-kloset ls` lists the keys. Add --prefix to match the start of keys.' +
         (snapshotView.kubernetesPrefixes.length === 0
           ? ''
-          : ' Restore Kubernetes objects, such as deployment/web, with `etcd-kloset get --manifest`.'),
+          : ' Restore Kubernetes objects, such as deployment/web, with `etcd-kloset revert`.'),
     },
   );
 }

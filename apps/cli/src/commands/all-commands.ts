@@ -27,6 +27,7 @@ import { recover, recoverAgent, rehearsalSandbox } from './recover.ts';
 import { repair } from './repair.ts';
 import { restore } from './restore.ts';
 import { restoreJob } from './restore-job.ts';
+import { revert } from './revert.ts';
 import { runUnit, setup, setupAgent } from './setup.ts';
 import { show } from './show.ts';
 import { snapshots } from './snapshots.ts';
@@ -37,7 +38,18 @@ import { policyAgree, policyReverse, policySet, policyShow } from './policy.ts';
 
 /** The commands that the help lists, by section and in display order. */
 export const helpSections: Readonly<Record<string, readonly CommandDefinition[]>> = {
-  'Back up and restore': [setup, init, backup, follow, importCommand, restore, recover, writeBack, drill],
+  'Back up and restore': [
+    setup,
+    init,
+    backup,
+    follow,
+    importCommand,
+    revert,
+    restore,
+    recover,
+    writeBack,
+    drill,
+  ],
   'Inspect backups': [snapshots, show, ls, get, find, exportCommand, diff, log, restorePoints],
   'Maintain the store': [
     ...[status, audit, check, repair, copy, forget, prune, pin],

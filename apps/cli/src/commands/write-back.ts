@@ -62,7 +62,7 @@ in the meantime are skipped, and the exit code is then 5. Needs the owner key.
 
 Keys that had a lease, such as locks, are skipped unless you give --with-leases or --make-permanent.
 
-For Kubernetes objects, prefer \`get --manifest\` with \`kubectl apply\`; write-back prints that command.`,
+For Kubernetes objects, use \`revert\`, which writes through the API server.`,
   arguments: [
     snapshotArgument,
     {

@@ -15,7 +15,12 @@ interface ConfirmationContext {
 export async function requireUserConfirmation(
   { options, report, ask }: ConfirmationContext,
   text: string,
-  code: 'policy.not-agreed' | 'recover.not-agreed' | 'setup.not-agreed' | 'write-back.not-agreed',
+  code:
+    | 'policy.not-agreed'
+    | 'recover.not-agreed'
+    | 'revert.not-agreed'
+    | 'setup.not-agreed'
+    | 'write-back.not-agreed',
 ): Promise<void> {
   report.explain(text);
   if (options.yes === true) return;

@@ -49,7 +49,7 @@ export async function requireReadableSecrets(
     `the API server may be unable to read ${formatCountWithNoun(reasons.length, 'Secret')}: ${[...new Set(reasons)].join(', and ')}`,
     {
       advice:
-        'It would then fail to list any Secrets. Restore them through the API server, or add the old key to its EncryptionConfiguration and give that file with --encryption-config.',
+        'It would then fail to list any Secrets. Restore them with `etcd-kloset revert`, or add the old key to its EncryptionConfiguration and give that file with --encryption-config.',
     },
   );
 }

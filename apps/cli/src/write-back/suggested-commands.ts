@@ -137,9 +137,10 @@ export function formatApiServerAdvice(
       `  ${formatShellCommand([PROGRAM, ...command, ...storeAndKeyArguments])}${canListKeysIndividually ? ' | kubectl create -f -' : ''}`,
   );
   return [
+    '`etcd-kloset revert` reverses a mistake through the API server.',
     ...(backedUpObjects.length === 0
       ? []
-      : [['To restore them through the API server:', ...commandLines].join('\n')]),
+      : [['To get their manifests instead, and create those that are missing:', ...commandLines].join('\n')]),
     ...(newObjectCount === 0 ? [] : ['Use `kubectl delete` for the objects that are not in the snapshot.']),
     `--bypass-api-server writes the keys directly, without validation or admission, for example to restore a whole tenant. ${STOP_API_SERVER_ADVICE}.`,
   ].join('\n');

@@ -16,11 +16,13 @@ import { type Probe, ConnectionTestResult } from './members-table.tsx';
 
 const RestoreView = lazy(() => import('./restore-view.tsx'));
 const DeletedView = lazy(() => import('../deleted/deleted-view.tsx'));
+const BurstsView = lazy(() => import('../deleted/bursts-view.tsx'));
 const DrillsTab = lazy(() => import('../jobs/drills-tab.tsx'));
 const SettingsTab = lazy(() => import('../cluster-form/settings-tab.tsx'));
 
 const TABS = [
   ['', 'Overview'],
+  ['changes', 'Recent changes'],
   ['deleted', 'Recently deleted'],
   ['drills', 'Drills'],
   ['settings', 'Settings'],
@@ -69,6 +71,8 @@ function ClusterPage({ name, tab }: Required<ClusterViewProps>) {
           <Suspense fallback={<Loading />}>
             {tab === '' ? (
               <ClusterOverview cluster={cluster} />
+            ) : tab === 'changes' ? (
+              <BurstsView cluster={cluster} />
             ) : tab === 'deleted' ? (
               <DeletedView cluster={cluster} />
             ) : tab === 'drills' ? (

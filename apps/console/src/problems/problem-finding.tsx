@@ -1,5 +1,7 @@
+import { Box } from '@mantine/core';
 import { type Cluster } from '../api/clusters.ts';
 import { type Problem } from '../api/problems.ts';
+import { Command } from '../ui/command.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatTruncatedNameList } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
@@ -46,9 +48,22 @@ export function ProblemFindings({ problems, cluster }: ProblemFindingsProps) {
       message={problem.cause}
       advice={problem.endedAt === undefined ? problem.remedy : 'Wait for the backups to catch up.'}
     >
+      <RevertCommand problem={problem} />
       <ProblemActions problem={problem} cluster={cluster} />
     </Finding>
   ));
+}
+
+/** The console cannot write to a cluster, so it shows the command from the problem's instructions. */
+function RevertCommand({ problem: { instructions = '' } }: { readonly problem: Problem }) {
+  const [command] = /etcd-kloset revert .*/.exec(instructions) ?? [];
+  return (
+    command !== undefined && (
+      <Box w="100%">
+        <Command text={command} label="Revert" />
+      </Box>
+    )
+  );
 }
 
 /** The problems of a cluster, preceded by the reason if its health is not known. */

@@ -209,8 +209,9 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
             </>
           )}
           <Text size="sm" mb={-10}>
-            Review the file, then create its objects. Objects that exist are left alone. The console does not
-            write to the cluster.
+            To restore them into the same cluster, prefer the command under “Recent changes”, which also
+            restores owners and changed fields. Otherwise review the file, then create its objects. The
+            console does not write to the cluster.
             {commands.apply.length > 1 &&
               ' The first command reports custom resources as unknown kinds, and the last one reports the other objects as existing.'}
           </Text>

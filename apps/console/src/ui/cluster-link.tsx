@@ -2,7 +2,7 @@ import { Link } from 'wouter';
 import { withQuery } from './hash-location.ts';
 import { escapeInvisibleCharacters } from './printable.ts';
 
-export type ClusterTab = '' | 'deleted' | 'drills' | 'settings';
+export type ClusterTab = '' | 'changes' | 'deleted' | 'drills' | 'settings';
 
 export function buildClusterPath(
   cluster: string,

@@ -7,7 +7,15 @@ export { decodeObject, type KubernetesObject, readObjectType } from './decode/de
 export { findEncryptionConfigs } from './encrypted/encryption-config.ts';
 export { createSecretReadCheck, type SecretReadProblem } from './encrypted/secret-read-check.ts';
 export { createDecryptor, type ValueDecryptor } from './encrypted/value-decryptor.ts';
-export { type Json, type JsonObject, parseJson, toJson } from './json.ts';
+export {
+  getAtPath,
+  getStringAtPath,
+  isObject,
+  type Json,
+  type JsonObject,
+  parseJson,
+  toJson,
+} from './json.ts';
 export { KubernetesError } from './kubernetes-error.ts';
 export { rankForApply } from './objects/apply-order.ts';
 export { findExternalStateAdvice } from './objects/external-state-warnings.ts';
@@ -15,6 +23,8 @@ export { findRecreatingComponent } from './objects/automatically-recreated-objec
 export {
   buildFieldManagerPatch,
   extractReleaseVolumeCommand,
+  formatKindAndGroup,
+  LAST_APPLIED,
   type Recreatable,
   toManifest,
   type ManifestOptions,

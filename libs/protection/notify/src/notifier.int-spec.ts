@@ -205,7 +205,7 @@ describe('a heartbeat', () => {
 
   const deletion = problem('etcd.mass-deletion', ['a'], {
     restorePoint: { revision: 7 },
-    deleted: { namespaces: ['shop'], prefixes: [] },
+    deleted: { hasObjects: true, prefixes: [] },
     acknowledgement: 'deletion/7',
   });
   const tooOld = problem('backup.too-old', ['a']);
@@ -218,7 +218,7 @@ describe('a heartbeat', () => {
     expect(await pingAt(0, deletion)).toEqual([]);
     answers.clear();
     expect(await pingAt(3600, deletion)).toEqual([DOWN]);
-    expect(received[0]!.body).toMatch(/export latest --namespace shop .*--acknowledge-deletion/s);
+    expect(received[0]!.body).toMatch(/etcd-kloset revert deletion\/7 .*--acknowledge-deletion/s);
     expect(await pingAt(3900, deletion)).toEqual([DOWN]);
     expect(await pingAt(4200, deletion)).toEqual([UP]);
     expect(received[0]!.body).toContain('Still open in a: The cause.');

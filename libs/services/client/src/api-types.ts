@@ -226,6 +226,28 @@ export interface paths {
     patch?: never;
     trace?: never;
   };
+  '/v1/clusters/{cluster}/bursts': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    /**
+     * List the bursts of changes to Kubernetes objects, with the commands that revert them
+     * @description The result names objects and fields, but has no values. Status updates and routine kinds are left out.
+     *
+     *     Needs the role `reader`.
+     */
+    get: operations['listBursts'];
+    put?: never;
+    post?: never;
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
   '/v1/clusters/{cluster}/deleted': {
     parameters: {
       query?: never;
@@ -1487,6 +1509,51 @@ export interface components {
       };
       /** @description Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. This needs the operator role. */
       newCluster?: boolean;
+    };
+    Burst: {
+      /** @description One for each object, at most 500. */
+      changes: components['schemas']['BurstChange'][];
+      /** @description The command that reverts the burst. */
+      command: string;
+      /** @description The last revision before the burst. */
+      from: number;
+      /** @description The field manager. Kubernetes does not record who deleted an object. */
+      manager?: string;
+      objects: number;
+      summary: string;
+      /**
+       * Format: date-time
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      time: string;
+      to: number;
+    };
+    BurstChange: {
+      /** @enum {string} */
+      change: 'created' | 'changed' | 'deleted';
+      fields: string[];
+      object: string;
+    };
+    Bursts: {
+      /**
+       * @description The name of a cluster.
+       * @example prod-1
+       */
+      cluster: string;
+      /** @description The 20 largest bursts, oldest first. */
+      items: components['schemas']['Burst'][];
+      /**
+       * @description The name of a store in the configuration.
+       * @example main
+       */
+      store: string;
+      total: number;
+      /**
+       * Format: date-time
+       * @description The time of the newest stored write.
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      until: string;
     };
     CheckRun: {
       clusters: number;
@@ -8660,6 +8727,121 @@ export interface operations {
         };
       };
       /** @description Service unavailable: `service.stopping`, `job.lost`, `redis.unreachable`, `redis.full`, `storage.unreachable`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  listBursts: {
+    parameters: {
+      query?: {
+        /** @description The start of the period. Default: an hour before the newest stored write. */
+        since?: string;
+        /** @description The store to use if several have the snapshot. Default: the first reachable one in the configuration. */
+        store?: string;
+      };
+      header?: never;
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description The bursts. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['Bursts'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `snapshot.not-found`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `download.too-many`, `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */

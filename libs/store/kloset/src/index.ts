@@ -513,6 +513,7 @@ export {
   hasFolders,
   isPrefixPattern,
   isGarbageCollectedFolder,
+  isIgnoredNamespace,
   isRoutinelyDeletedKind,
   LEASED_KEYS,
   PREFIX_PATTERN_RULE,

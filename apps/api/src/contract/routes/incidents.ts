@@ -292,3 +292,60 @@ export const searchDeleted = defineRoute({
   answers: { 200: { description: 'The deleted keys.', schema: deletedSchema } },
   problems: READ_PROBLEMS,
 });
+
+const burstSchema = z
+  .object({
+    time,
+    from: revision.meta({ description: 'The last revision before the burst.' }),
+    to: revision,
+    manager: z
+      .string()
+      .optional()
+      .meta({ description: 'The field manager. Kubernetes does not record who deleted an object.' }),
+    summary: z.string(),
+    command: z.string().meta({ description: 'The command that reverts the burst.' }),
+    objects: count,
+    changes: z
+      .array(
+        z
+          .object({
+            object: z.string(),
+            change: z.enum(['created', 'changed', 'deleted']),
+            fields: z.array(z.string()),
+          })
+          .meta({ id: 'BurstChange' }),
+      )
+      .meta({ description: 'One for each object, at most 500.' }),
+  })
+  .meta({ id: 'Burst' });
+
+const burstsSchema = z
+  .object({
+    cluster,
+    store,
+    until: time.meta({ description: 'The time of the newest stored write.' }),
+    items: z.array(burstSchema).meta({ description: 'The 20 largest bursts, oldest first.' }),
+    total: count,
+  })
+  .meta({ id: 'Bursts' });
+export type BurstsView = z.infer<typeof burstsSchema>;
+
+export const listBursts = defineRoute({
+  method: 'get',
+  path: '/v1/clusters/{cluster}/bursts',
+  tag,
+  summary: 'List the bursts of changes to Kubernetes objects, with the commands that revert them',
+  description:
+    'The result names objects and fields, but has no values. Status updates and routine kinds are left out.',
+  role: 'reader',
+  audit: READS_KEYS,
+  params: clusterParams,
+  query: z.strictObject({
+    store: snapshotScope.store,
+    since: optionalTimeSchema().meta({
+      description: 'The start of the period. Default: an hour before the newest stored write.',
+    }),
+  }),
+  answers: { 200: { description: 'The bursts.', schema: burstsSchema } },
+  problems: READ_PROBLEMS,
+});

@@ -12,6 +12,7 @@ export interface CommandArguments {
   backup: readonly [];
   follow: readonly [];
   import: readonly [string];
+  revert: readonly [string?];
   restore: readonly [string, string?];
   recover: readonly [string?];
   'write-back': readonly [string, ...string[]];
@@ -64,7 +65,7 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'heartbeat' | 'notify' | 'interval' | 'hostCredentials' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'member' | 'sshProgram' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'keyFile' | 'passphraseFile'>;
   'init':
-    & Flags<'classic' | 'allowRetiredKeys' | 'json' | 'quiet'>
+    & Flags<'classic' | 'json' | 'quiet'>
     & Values<'copyKeysFrom' | 'store' | 'retryTimeout' | 'asOf'>
     & Lists<'recipient' | 'passphraseFile' | 'generateIdentity'>;
   'backup':
@@ -79,6 +80,10 @@ export interface CommandOptions {
     & Flags<'skipHashCheck' | 'newCluster' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'time' | 'attachPreset' | 'attachRoot' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
+  'revert':
+    & Flags<'list' | 'overwriteConflicts' | 'deleteCreated' | 'dryRun' | 'yes' | 'cache' | 'json' | 'quiet'>
+    & Values<'since' | 'until' | 'wait' | 'kubeconfig' | 'context' | 'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'namespace' | 'kind' | 'label' | 'name' | 'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'restore':
     & Flags<'allowRetiredKeys' | 'prefix' | 'markCompacted' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>

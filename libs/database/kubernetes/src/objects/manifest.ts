@@ -157,7 +157,9 @@ function cleanMetadata(mutableManifest: Draft, removedFieldPaths: string[], rema
   const metadata = getObjectField(mutableManifest, 'metadata');
   if (metadata === undefined) return;
   if (metadata['deletionTimestamp'] !== undefined)
-    remarks.push('The object was already being deleted, and no manifest can stop that.');
+    remarks.push(
+      'The object was already being deleted, and no manifest can stop that. `etcd-kloset revert` protects its volume and restores it.',
+    );
   deleteFields(metadata, SET_BY_SERVER);
   if (metadata['name'] !== undefined) delete metadata['generateName'];
   if (metadata['ownerReferences'] !== undefined) {

@@ -64,6 +64,14 @@ export interface KeyView {
     isWanted: (latin1: string) => boolean,
     withRecreated?: boolean,
   ): Promise<readonly DeletedKey[]>;
+  /**
+   * Returns the available versions up to the view's revision, oldest first, of each key that changed after a revision.
+   * Only a snapshot implements this.
+   */
+  listVersionsOfChangedKeys?(
+    afterRevision: number,
+    isWanted: (latin1: string) => boolean,
+  ): Promise<readonly (readonly KeyVersion[])[]>;
   close(): Promise<void>;
 }
 

@@ -121,6 +121,33 @@ export function listDeletedKeysAt(
   return deletedKeys;
 }
 
+/** Returns the versions up to `revision` of each key that changed after `afterRevision`. Parameters are as for `iterateLiveKeysAt`. */
+export function listVersionsOfKeysChangedBetween(
+  afterRevision: number,
+  revision: number,
+  rows: Iterable<KeyRow>,
+  sourceOf: (chunk: number) => string,
+  isWanted: (latin1: string) => boolean,
+): RowEntry[][] {
+  const versionLists: RowEntry[][] = [];
+  let versions: RowEntry[] = [];
+  /** Undefined until a row shows that the key has changed, because decoding every key would be slow. */
+  let key: string | undefined;
+  let isSkipped = false;
+  for (const row of rows) {
+    if (row.isNewKey) [versions, key, isSkipped] = [[], undefined, false];
+    if (row.main > revision || isSkipped) continue;
+    if (key === undefined && row.main > afterRevision) {
+      key = row.key;
+      isSkipped = !isWanted(key);
+      if (!isSkipped) versionLists.push(versions);
+      for (const version of versions) version.latin1Key = key;
+    }
+    versions.push(new RowEntry(row, sourceOf(row.chunk), key ?? ''));
+  }
+  return versionLists;
+}
+
 /**
  * Decodes a block of keys as one string and slices it. Decoding each key separately would dominate a listing.
  */

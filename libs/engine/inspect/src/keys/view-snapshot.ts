@@ -17,7 +17,12 @@ import {
 import { extendToRevision, getRevisionRange, type WantedChunks } from '@etcd-kloset/restore';
 import { toKeyBounds, type KeyEntry, type KeyView, decodeLatin1, type ValueCallback } from './key-view.ts';
 import { passThroughAndCacheKeys, readCachedKeys, countRows } from './key-list-cache.ts';
-import { iterateLiveKeysAt, listDeletedKeysAt, RowEntry } from './row-entry.ts';
+import {
+  iterateLiveKeysAt,
+  listDeletedKeysAt,
+  listVersionsOfKeysChangedBetween,
+  RowEntry,
+} from './row-entry.ts';
 
 export interface ViewOptions {
   /** Any revision in the snapshot or in the change log after it. Default: the snapshot's last revision. */
@@ -121,6 +126,12 @@ export async function viewSnapshot(
         isWanted,
         withRecreated,
       );
+    },
+
+    async listVersionsOfChangedKeys(afterRevision, isWanted) {
+      chunkIndexSections ??= await readAllIndexSections();
+      const rows = iterateRowsByKey(chunkIndexSections, {}, rejectUndecodableRow);
+      return listVersionsOfKeysChangedBetween(afterRevision, revision, rows, getChunkSourceId, isWanted);
     },
 
     close: () => Promise.resolve(),

@@ -106,13 +106,11 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
     since,
     cause: sentences.filter((sentence) => sentence !== false).join(' '),
     remedy: `If that was a mistake, restore the deleted ${noun}s. Otherwise, acknowledge the deletion.`,
-    deleted: isOnlyNamespaces
-      ? { namespaces: deletedNamespaces, prefixes: [] }
-      : {
-          namespaces: [...deletedNamespaces, ...survivingNamespaces],
-          // The root would include the objects of Kubernetes, which `write-back` refuses.
-          prefixes: prefixes.filter((prefix) => !hasObjects || prefix.length > 1),
-        },
+    deleted: {
+      hasObjects,
+      // The root would include the objects of Kubernetes, which `write-back` refuses.
+      prefixes: isOnlyNamespaces ? [] : prefixes.filter((prefix) => !hasObjects || prefix.length > 1),
+    },
     restorePoint: { revision: revisionBefore },
     action: 'acknowledge',
     acknowledgement: buildMassDeletionAckToken(deletion),

@@ -2,9 +2,6 @@
 import { suggestCommand } from '@etcd-kloset/errors';
 import { type Problem } from './problem.ts';
 
-/** Beyond this number, one export of all namespaces is easier than a command for each. */
-const MAX_NAMESPACES = 3;
-
 /**
  * Returns lines of text, in which each command has an indented line of its own. Other kinds of problems have none.
  *
@@ -15,22 +12,15 @@ export function formatDeletionCommands(
   store = 'STORE',
 ): string | undefined {
   if (deleted === undefined || restorePoint === undefined || !('revision' in restorePoint)) return undefined;
-  const {
-    namespaces,
-    prefixes: [prefix, ...otherPrefixes],
-  } = deleted;
+  const [prefix, ...otherPrefixes] = deleted.prefixes;
   const source = { revision: String(restorePoint.revision), store, cluster };
-  const restoreNamespace = (namespace: string): string => {
-    const output = `${namespace}-${source.revision}`;
-    return `To export the namespace ${namespace}, so that you can review and create the deleted objects:\n  ${suggestCommand('export', ['latest'], { namespace, output, ...source })}`;
-  };
   return [
-    ...(namespaces.length <= MAX_NAMESPACES
-      ? namespaces.map(restoreNamespace)
-      : [
-          'To export all objects, so that you can review and create the deleted ones:',
-          `  ${suggestCommand('export', ['latest'], { output: `objects-${source.revision}`, ...source })}`,
-        ]),
+    ...(deleted.hasObjects
+      ? [
+          'To restore only the deleted objects:',
+          `  ${suggestCommand('revert', [acknowledgement], { store, cluster })}`,
+        ]
+      : []),
     ...(prefix === undefined
       ? []
       : [

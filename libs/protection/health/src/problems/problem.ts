@@ -32,9 +32,8 @@ export interface Problem {
   readonly action?: ProblemAction | undefined;
   /** The last state before a loss of data: a revision, or the last write in the change log after a snapshot. */
   readonly restorePoint?: { readonly revision: number } | { readonly snapshot: string } | undefined;
-  /** Where a mass deletion removed keys, as far as that is known. */
-  readonly deleted?:
-    { readonly namespaces: readonly string[]; readonly prefixes: readonly string[] } | undefined;
+  /** What a mass deletion removed: Kubernetes objects, and the keys under these prefixes. */
+  readonly deleted?: { readonly hasObjects: boolean; readonly prefixes: readonly string[] } | undefined;
   /** The token that closes the problem when it is stored as acknowledged. */
   readonly acknowledgement?: string | undefined;
   /** The id of the problem that explains this one. Notifications report only that problem. */

@@ -1,0 +1,84 @@
+import { confirmationFlag, flagOption, listOption, valueOption } from '../options/option.ts';
+import { selectionOptions } from '../options/selection-options.ts';
+import {
+  cacheOptions,
+  clusterOption,
+  keyOptions,
+  outputOptions,
+  storeOption,
+} from '../options/shared-options.ts';
+import { duration, pastTime } from '../options/value-parsers.ts';
+import { defineCommand } from './command.ts';
+import { manifestOptions, objectOptions } from './get.ts';
+
+const LIST = { commas: true, commandLineOnly: true } as const;
+
+export const revertOptions = {
+  since: valueOption(
+    'TIME',
+    'revert the changes after this time, such as 2026-11-24T14:05:00Z or "10m ago"',
+    pastTime,
+    {
+      commandLineOnly: true,
+    },
+  ),
+  until: valueOption('TIME', 'the end of the period (default: the newest stored write)', pastTime, {
+    commandLineOnly: true,
+  }),
+  list: flagOption('only list the bursts of changes in the period', { commandLineOnly: true }),
+  namespace: listOption('NAME', 'only the objects of these namespaces', undefined, { ...LIST, letter: 'n' }),
+  ...selectionOptions,
+  name: listOption('NAME', 'only objects with these names', undefined, LIST),
+  overwriteConflicts: confirmationFlag('also revert what was changed again after the incident'),
+  deleteCreated: confirmationFlag('delete the objects that the incident created'),
+  ...manifestOptions,
+  dryRun: flagOption('only show the plan'),
+  yes: confirmationFlag('do not ask for confirmation'),
+  wait: valueOption(
+    'DURATION',
+    'how long to retry objects that a webhook or a missing definition blocks (default: 1m)',
+    duration,
+    {
+      commandLineOnly: true,
+    },
+  ),
+  kubeconfig: valueOption('FILE', 'the kubeconfig (default: ~/.kube/config)', undefined, {
+    completes: 'file',
+    alsoEnv: ['KUBECONFIG'],
+  }),
+  context: valueOption('NAME', 'the context of the kubeconfig (default: its current one)', undefined, {
+    commandLineOnly: true,
+  }),
+  encryptionConfig: objectOptions.encryptionConfig,
+  ...storeOption,
+  ...clusterOption,
+  ...cacheOptions,
+  ...keyOptions,
+  ...outputOptions,
+} as const;
+
+export const revert = defineCommand({
+  name: 'revert',
+  about: 'reverse a mistake in a live Kubernetes cluster, and keep what happened afterwards',
+  details: `Without an incident or --since, it lists the largest bursts of changes in the last hour of the backup.
+
+Deleted objects return, and changed fields get their old values. It shows its plan, asks for confirmation,
+and writes through the API server with your kubeconfig. A second run finishes an interrupted one. The exit
+code is 5 if something could not be restored. Needs the owner key.`,
+  arguments: [
+    {
+      name: '[INCIDENT]',
+      about: 'the id that an alert prints, or the revisions after FROM up to TO, as FROM..TO',
+      completes: 'nothing',
+    },
+  ],
+  options: revertOptions,
+  examples: [
+    { what: 'list the recent bursts of changes', line: 'revert --store /srv/backups/etcd --key-file me.key' },
+    {
+      what: 'see what reverting the last ten minutes in two namespaces would do',
+      line: "revert --since '10m ago' -n shop,blog --dry-run --store /srv/backups/etcd --key-file me.key",
+    },
+  ],
+  load: async () => (await import('../actions/revert.ts')).revert,
+});

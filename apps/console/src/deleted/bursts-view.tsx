@@ -1,0 +1,98 @@
+import { bodyOf, type components } from '@etcd-kloset/client';
+import { NativeSelect, Stack, Text } from '@mantine/core';
+import { useQuery } from '@tanstack/react-query';
+import { api } from '../api/client.ts';
+import { type Cluster } from '../api/clusters.ts';
+import { useStorePermissions } from '../snapshot/restore-point.ts';
+import { Command } from '../ui/command.tsx';
+import { useUrlFilters } from '../ui/filters.tsx';
+import { Finding } from '../ui/finding.tsx';
+import { formatCount, formatCountWithNoun } from '../ui/format.ts';
+import { escapeInvisibleCharacters } from '../ui/printable.ts';
+import { Empty, QueryResult } from '../ui/query-result.tsx';
+import { formatTime } from '../ui/time.ts';
+
+type Bursts = components['schemas']['Bursts'];
+
+const PERIODS = [
+  { value: '', label: 'Last hour of the backup' },
+  { value: '6h ago', label: 'Last 6 hours' },
+  { value: '24h ago', label: 'Last 24 hours' },
+];
+
+/** The bursts of changes that `etcd-kloset revert` lists, each with its objects and its command. */
+export default function BurstsView({ cluster }: { readonly cluster: Cluster }) {
+  const { name, store } = cluster;
+  const { canBrowse } = useStorePermissions(cluster);
+  const { get: getUrlParameter, set: setUrlParameters } = useUrlFilters();
+  const query = { store, since: getUrlParameter('since') || undefined };
+  const burstsQuery = useQuery({
+    queryKey: ['bursts', name, query],
+    queryFn: ({ signal }) =>
+      bodyOf(
+        api.GET('/v1/clusters/{cluster}/bursts', { params: { path: { cluster: name }, query }, signal }),
+      ),
+    enabled: canBrowse,
+    staleTime: 'static',
+    gcTime: 0,
+  });
+  if (!canBrowse)
+    return (
+      <Stack gap="md">
+        <Text size="sm">
+          The console cannot read the objects of this cluster. With the owner key, this command lists its
+          recent changes:
+        </Text>
+        <Command text="etcd-kloset revert --store STORE --cluster …" />
+      </Stack>
+    );
+  return (
+    <Stack gap="md">
+      <NativeSelect
+        label="Time range"
+        value={query.since ?? ''}
+        onChange={(event) => setUrlParameters({ since: event.currentTarget.value || null })}
+        data={PERIODS}
+        w={{ base: '100%', xs: 280 }}
+      />
+      <QueryResult query={burstsQuery}>{(bursts) => <BurstList bursts={bursts} />}</QueryResult>
+    </Stack>
+  );
+}
+
+function BurstList({ bursts: { items, total, until } }: { readonly bursts: Bursts }) {
+  const coverageText = `The newest stored write is from ${formatTime(until)}.`;
+  if (items.length === 0) return <Empty title="No changes to Kubernetes objects found">{coverageText}</Empty>;
+  return (
+    <>
+      <Text size="sm" c="dimmed" role="status">
+        {total > items.length &&
+          `These are the ${formatCount(items.length)} largest of ${formatCount(total)} bursts. `}
+        {coverageText} Run a command with the owner key and your kubeconfig. It shows a plan before it writes.
+      </Text>
+      {items.toReversed().map(({ time, summary, command, objects, changes }, index) => (
+        <Finding
+          key={index}
+          tone="none"
+          title={formatTime(time)}
+          message={escapeInvisibleCharacters(summary)}
+        >
+          <Stack gap="xs" w="100%">
+            <details>
+              <summary>{formatCountWithNoun(objects, 'object')}</summary>
+              <pre className="text" tabIndex={0} aria-label="Changes">
+                {[
+                  ...changes.map(({ change, object, fields }) =>
+                    escapeInvisibleCharacters(`${change} ${object} ${fields.join(', ')}`),
+                  ),
+                  ...(objects > changes.length ? [`and ${formatCount(objects - changes.length)} more`] : []),
+                ].join('\n')}
+              </pre>
+            </details>
+            <Command text={command} label="Revert" />
+          </Stack>
+        </Finding>
+      ))}
+    </>
+  );
+}

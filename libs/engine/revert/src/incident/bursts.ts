@@ -1,0 +1,213 @@
+/* Groups the changes of a period into bursts, from which a user chooses the incident. */
+import { type CommandOptions, formatCountWithNoun, formatCount, suggestCommand } from '@etcd-kloset/errors';
+import { type ObjectKey } from '@etcd-kloset/kubernetes';
+import { findWriter } from '../objects/field-managers.ts';
+import { formatObjectName, formatResource } from '../objects/object-fields.ts';
+import { type ChangeType, classifyChange, isRoutineChange } from './classify-change.ts';
+import {
+  type History,
+  iterateBatches,
+  type KeyHistory,
+  readVersions,
+  type StoredObject,
+  type Version,
+} from './history.ts';
+
+interface BurstChange {
+  readonly place: ObjectKey;
+  readonly type: ChangeType;
+  readonly fields: readonly string[];
+}
+
+/** The deletions, or the writes of one field manager, that followed each other closely. */
+interface Burst {
+  readonly time: Date;
+  /** The last revision before the burst, and its own last one. */
+  readonly from: number;
+  readonly to: number;
+  /** Kubernetes does not record who deleted an object. */
+  readonly manager: string | undefined;
+  /** One for each object. */
+  readonly changes: readonly BurstChange[];
+}
+
+interface Write extends BurstChange {
+  readonly key: string;
+  readonly revision: number;
+  readonly manager: string | undefined;
+}
+
+const MAX_PAUSE_MS = 30_000;
+const MAX_BURSTS = 20;
+/** One second, and a margin for the delay with which the follower receives a write. */
+const REPEAT_MS = 3000;
+
+/** @returns the largest bursts, oldest first, and how many there were in all */
+export async function listBursts({
+  period,
+  keys,
+  hasEveryWrite,
+}: History): Promise<{ bursts: Burst[]; total: number }> {
+  const listNeeded = ({ versions }: KeyHistory): readonly Version[] =>
+    versions.slice(
+      Math.max(
+        0,
+        versions.findLastIndex(({ revision }) => revision <= period.from),
+      ),
+    );
+  const writes: Write[] = [];
+  for (const batch of iterateBatches(keys, listNeeded)) {
+    const objects = await readVersions(batch.flatMap(listNeeded));
+    for (const { key, place, versions } of batch) {
+      for (const [index, { revision }] of versions.entries()) {
+        const write =
+          revision > period.from
+            ? describeWrite(place, objects.get(versions[index - 1]), objects.get(versions[index]))
+            : undefined;
+        if (write === undefined) continue;
+        // Managed fields have times in seconds, so they do not show that a manager has written twice in one.
+        const previous = writes.at(-1);
+        const isRepeated =
+          write.type === 'changed' &&
+          previous?.key === key &&
+          +period.findWriteTime(revision) - +period.findWriteTime(previous.revision) <= REPEAT_MS;
+        const manager = write.manager ?? (isRepeated ? previous.manager : undefined);
+        writes.push({ key, place, revision, ...write, manager });
+      }
+    }
+  }
+  const groups: Write[][] = [];
+  const openGroups = new Map<string, { readonly writes: Write[]; lastMs: number }>();
+  for (const write of writes.sort((a, b) => a.revision - b.revision)) {
+    // Helm 3 writes its records as `Helm`, and the objects of a release as `helm`.
+    const id = write.type === 'deleted' ? 'deleted' : `by ${write.manager?.toLowerCase() ?? ''}`;
+    const atMs = +period.findWriteTime(write.revision);
+    let group = openGroups.get(id);
+    if (group === undefined || atMs - group.lastMs > MAX_PAUSE_MS) {
+      openGroups.set(id, (group = { writes: [], lastMs: atMs }));
+      groups.push(group.writes);
+    }
+    group.writes.push(write);
+    group.lastMs = atMs;
+  }
+  const bursts = groups.map((group): Burst => ({
+    time: period.findWriteTime(group[0]!.revision),
+    from: hasEveryWrite ? group[0]!.revision - 1 : period.from,
+    to: hasEveryWrite ? group.at(-1)!.revision : period.to,
+    manager: group[0]!.manager,
+    changes: Array.from(Map.groupBy(group, ({ key }) => key).values(), (ofObject) => ({
+      place: ofObject[0]!.place,
+      type: ofObject[0]!.type,
+      fields: [...new Set(ofObject.flatMap(({ fields }) => fields))],
+    })),
+  }));
+  const largest = new Set(
+    bursts
+      .toReversed()
+      .sort((a, b) => b.changes.length - a.changes.length)
+      .slice(0, MAX_BURSTS),
+  );
+  return { bursts: bursts.filter((burst) => largest.has(burst)), total: bursts.length };
+}
+
+function describeWrite(
+  place: ObjectKey,
+  previous: StoredObject | undefined,
+  next: StoredObject | undefined,
+): Pick<Write, 'type' | 'fields' | 'manager'> | undefined {
+  if ((previous?.problem ?? next?.problem) !== undefined)
+    return {
+      type: previous === undefined ? 'created' : next === undefined ? 'deleted' : 'changed',
+      fields: [],
+      manager: undefined,
+    };
+  const change = classifyChange(previous?.object, next?.object);
+  if (change === undefined || isRoutineChange(change.type, place, (previous ?? next)!.object!))
+    return undefined;
+  return {
+    ...change,
+    manager: change.type === 'deleted' ? undefined : findWriter(previous?.object, next!.object!),
+  };
+}
+
+const MAX_LISTED = 3;
+
+/** Such as `56 deployments changed in 4 namespaces, spec.replicas, by argocd-controller`. */
+function describeBurst({ changes, manager }: Burst): string {
+  const byFrequency = (names: readonly string[]): [string, number][] =>
+    Array.from(Map.groupBy(names, String), ([name, { length }]): [string, number] => [name, length]).sort(
+      ([, a], [, b]) => b - a,
+    );
+  const formatList = (texts: readonly string[], separator: string): string =>
+    texts.slice(0, MAX_LISTED).join(separator) + (texts.length > MAX_LISTED ? ' and others' : '');
+  const countsText = Array.from(
+    Map.groupBy(changes, ({ type }) => type),
+    ([type, ofType]) => {
+      const counts = byFrequency(ofType.map(({ place }) => formatResource(place)));
+      return `${formatList(
+        counts.map(([resource, count]) => `${formatCount(count)} ${resource}`),
+        ', ',
+      )} ${type}`;
+    },
+  ).join(' and ');
+  const namespaces = [...new Set(changes.flatMap(({ place }) => place.namespace ?? []))];
+  const placeText =
+    namespaces.length === 1 ? namespaces[0]! : formatCountWithNoun(namespaces.length, 'namespace');
+  const fields = byFrequency(changes.flatMap((change) => change.fields)).map(([field]) => field);
+  return [
+    namespaces.length === 0 ? countsText : `${countsText} in ${placeText}`,
+    ...(fields.length === 0 ? [] : [formatList(fields, ', ')]),
+    ...(manager === undefined ? [] : [`by ${manager}`]),
+  ].join(', ');
+}
+
+const MAX_SELECTORS = 12;
+
+/** Returns the command that reverts these objects. Its selectors keep out what others wrote in the same revisions. */
+export function buildRevertCommand(
+  {
+    from,
+    to,
+    changes,
+  }: {
+    readonly from: number;
+    readonly to: number;
+    readonly changes: readonly { readonly place: ObjectKey }[];
+  },
+  options: CommandOptions['revert'],
+): string {
+  const toSelector = (select: (place: ObjectKey) => string | undefined): string | undefined => {
+    const values = new Set(changes.map(({ place }) => select(place)));
+    return values.has(undefined) || values.size > MAX_SELECTORS ? undefined : [...values].sort().join(',');
+  };
+  return suggestCommand('revert', [`${from}..${to}`], {
+    namespace: toSelector(({ resource, namespace, name }) => (resource === 'namespaces' ? name : namespace)),
+    kind: toSelector(formatResource),
+    name:
+      changes.length > MAX_LISTED
+        ? undefined
+        : toSelector(({ name }) => (/[\s,;]/.test(name!) ? undefined : name)),
+    ...options,
+  });
+}
+
+const MAX_CHANGES_IN_DOCUMENT = 500;
+
+/** Describes a burst for the command line and the API. It names fields, but has no values. */
+export function toBurstDocument(burst: Burst, commandOptions: CommandOptions['revert']) {
+  const { time, from, to, manager, changes } = burst;
+  return {
+    time: time.toISOString(),
+    from,
+    to,
+    manager,
+    summary: describeBurst(burst),
+    command: buildRevertCommand(burst, commandOptions),
+    objects: changes.length,
+    changes: changes.slice(0, MAX_CHANGES_IN_DOCUMENT).map(({ place, type, fields }) => ({
+      object: formatObjectName(place),
+      change: type,
+      fields: [...fields],
+    })),
+  };
+}

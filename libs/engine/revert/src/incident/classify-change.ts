@@ -1,0 +1,70 @@
+/* Decides whether the difference between two versions of an object is a change that a revert cares about. */
+import { isRoutinelyDeletedKind } from '@etcd-kloset/kloset';
+import { findRecreatingComponent, getAtPath, type JsonObject, type ObjectKey } from '@etcd-kloset/kubernetes';
+import { formatFieldPath, listFieldEdits } from '../objects/field-edits.ts';
+import {
+  getFinalizers,
+  getList,
+  getMetadata,
+  isFinishedJob,
+  isKind,
+  isTerminating,
+  toContent,
+} from '../objects/object-fields.ts';
+
+export type ChangeType = 'created' | 'changed' | 'deleted';
+
+/** @returns undefined if only the status changed, or if the object was already being deleted */
+export function classifyChange(
+  before: JsonObject | undefined,
+  after: JsonObject | undefined,
+): { readonly type: ChangeType; readonly fields: readonly string[] } | undefined {
+  const isGone = after === undefined || isTerminating(after);
+  if (before === undefined || isTerminating(before)) {
+    return isGone ? undefined : { type: 'created', fields: [] };
+  }
+  if (isGone || getMetadata(before, 'uid') !== getMetadata(after, 'uid'))
+    return { type: 'deleted', fields: [] };
+  const afterContent = toContent(after);
+  const fields = [
+    ...listFieldEdits(toContent(before), afterContent, afterContent).map(formatFieldPath),
+    ...(listLostFinalizers(before, after).length > 0 ? ['metadata.finalizers'] : []),
+    ...(formatOwners(before) === formatOwners(after) ? [] : ['metadata.ownerReferences']),
+  ];
+  return fields.length === 0 ? undefined : { type: 'changed', fields };
+}
+
+/** A revert adds finalizers, but never removes one, because that could finish a deletion. */
+export function listLostFinalizers(before: JsonObject, later: JsonObject): string[] {
+  const kept = getFinalizers(later);
+  return getFinalizers(before).filter((name) => !kept.includes(name));
+}
+
+/** Names the owners without their UIDs, which change when an owner is restored. */
+export function formatOwners(object: JsonObject): string {
+  return getList(object, 'metadata', 'ownerReferences')
+    .map(({ kind, name }) => `${kind as string}/${name as string}`)
+    .sort()
+    .join(', ');
+}
+
+/** Whether Kubernetes makes this change all the time, or reverses it by itself once the other objects are reverted. */
+export function isRoutineChange(type: ChangeType, place: ObjectKey, object: JsonObject): boolean {
+  if (getMetadata(object, 'labels', 'kube-aggregator.kubernetes.io/automanaged') !== '') return true;
+  if (
+    isKind(object, 'Job.batch') &&
+    isFinishedJob(object) &&
+    getAtPath(object, 'spec', 'ttlSecondsAfterFinished') !== undefined
+  )
+    return true;
+  const isRoutineKind =
+    isRoutinelyDeletedKind(place.resource) ||
+    isRoutinelyDeletedKind(`${place.group ?? ''}/${place.resource}`);
+  const component = findRecreatingComponent(object);
+  if (component === undefined) return isRoutineKind && !MANUAL_KINDS.has(place.resource);
+  // A kubelet registers its Node without the custom labels, and the API server creates its defaults only when it starts.
+  return isRoutineKind || (type !== 'changed' && component !== 'the API server' && !isKind(object, 'Node'));
+}
+
+/** Objects of these routine kinds count if no controller recreates them. */
+const MANUAL_KINDS = new Set(['pods', 'jobs', 'replicasets', 'endpoints', 'endpointslices']);

@@ -1,0 +1,196 @@
+/* Finds the state of each object before and after an incident. */
+import { createKindKeyFilter, readCustomResourceTypes } from '@etcd-kloset/inspect';
+import {
+  getStringAtPath,
+  hasLabels,
+  type JsonObject,
+  type ObjectKey,
+  parseResourceFromCrd,
+} from '@etcd-kloset/kubernetes';
+import { isKind, isMarkedForDeletion, isTerminating } from '../objects/object-fields.ts';
+import { type ChangeType, classifyChange, isRoutineChange } from './classify-change.ts';
+import {
+  type History,
+  iterateBatches,
+  type KeyHistory,
+  readVersions,
+  type StoredObject,
+  type Version,
+} from './history.ts';
+import { type Period } from './period.ts';
+
+export interface ObjectChange {
+  readonly key: string;
+  readonly place: ObjectKey;
+  readonly type: ChangeType;
+  /** For a deleted object, the state before its deletion began. */
+  readonly before: JsonObject | undefined;
+  /** A deleted object has one if it is still terminating, or if the incident created it again. */
+  readonly after: JsonObject | undefined;
+  /** The fields of `before` that this release cannot decode. */
+  readonly unknownFields: readonly string[];
+}
+
+export interface IncidentChanges {
+  readonly changes: readonly ObjectChange[];
+  readonly unreadable: readonly {
+    readonly key: string;
+    readonly place: ObjectKey;
+    readonly problem: string;
+  }[];
+  /** The number of objects that are left to their controllers. */
+  readonly routineCount: number;
+}
+
+/** An empty list selects everything. */
+interface Selection {
+  readonly prefixes: readonly string[];
+  readonly namespaces: readonly string[];
+  readonly kinds: readonly string[];
+  readonly names: readonly string[];
+  readonly labels: Parameters<typeof hasLabels>[1];
+}
+
+/** @throws UsageError for an unknown kind */
+export async function readObjectChanges(
+  { period, keys, last }: History,
+  selection: Selection,
+): Promise<IncidentChanges> {
+  const { prefixes, namespaces, names, labels } = selection;
+  const isSelectedNamespace = (name: string): boolean =>
+    (namespaces.length === 0 || namespaces.includes(name)) &&
+    period.deletions?.includesNamespace(name) !== false;
+  const candidates = keys
+    .filter(({ place }) => prefixes.includes(place.prefix))
+    .filter(({ place }) => getNamespace(place) === undefined || isSelectedNamespace(getNamespace(place)!))
+    .map((history) => chooseVersions(history, period));
+  const changes: ObjectChange[] = [];
+  const unreadable: IncidentChanges['unreadable'][number][] = [];
+  const routine: Pick<ObjectChange, 'key' | 'place'>[] = [];
+  for (const batch of iterateBatches(candidates, ({ before, after }) => [before, after])) {
+    const objects = await readVersions(batch.flatMap(({ before, after }) => [before, after]));
+    await skipMarkedVersions(batch, objects);
+    for (const { key, place, ...versions } of batch) {
+      const [before, after] = [objects.get(versions.before), objects.get(versions.after)];
+      const isDeleted =
+        after === undefined || (after.object !== undefined && isMarkedForDeletion(after.object));
+      if (period.deletions !== undefined && !isDeleted) continue;
+      const problem = before?.problem ?? after?.problem;
+      if (problem !== undefined) {
+        unreadable.push({ key, place, problem });
+        continue;
+      }
+      // The backup may know a deleted object only in its terminating state.
+      const type =
+        before !== undefined && after === undefined
+          ? 'deleted'
+          : classifyChange(before?.object, after?.object)?.type;
+      if (type === undefined) continue;
+      if (isRoutineChange(type, place, (before ?? after)!.object!)) routine.push({ key, place });
+      else
+        changes.push({
+          key,
+          place,
+          type,
+          before: before?.object,
+          after: after?.object,
+          unknownFields: before?.object === undefined ? [] : before.unknownFields,
+        });
+    }
+  }
+  const hasSelectedKind = await createKindKeyFilter(selection.kinds, {
+    prefixes,
+    loadCustomResources: async () => [
+      ...(await readCustomResourceTypes(last.view)),
+      ...changes.flatMap(({ before }) =>
+        isKind(before, DEFINITION) ? (parseResourceFromCrd(before!) ?? []) : [],
+      ),
+    ],
+  });
+  const isSelectedKey = ({ key, place }: Pick<ObjectChange, 'key' | 'place'>): boolean =>
+    hasSelectedKind(key) &&
+    (names.length === 0 || names.includes(place.name!)) &&
+    (namespaces.length === 0 || getNamespace(place) !== undefined);
+  const selected = new Set(
+    changes.filter(
+      (change) =>
+        isSelectedKey(change) &&
+        [change.before, change.after].some((object) => object !== undefined && hasLabels(object, labels)),
+    ),
+  );
+  const required = new Set(
+    [...selected].filter(({ type }) => type === 'deleted').flatMap(listRequiredObjects),
+  );
+  return {
+    changes: changes.filter(
+      (change) =>
+        selected.has(change) ||
+        (change.type === 'deleted' && required.has(`${change.place.resource}/${change.place.name!}`)),
+    ),
+    unreadable: unreadable.filter(isSelectedKey),
+    routineCount: routine.filter(isSelectedKey).length,
+  };
+}
+
+const DEFINITION = 'CustomResourceDefinition.apiextensions.k8s.io';
+
+/** A Namespace counts as one of its own objects. */
+function getNamespace({ resource, group, namespace, name }: ObjectKey): string | undefined {
+  return resource === 'namespaces' && group === undefined ? name : namespace;
+}
+
+/** The cluster-wide objects without which a deleted object cannot return. */
+function listRequiredObjects({
+  place: { namespace = '', resource, group = '' },
+  before,
+}: ObjectChange): string[] {
+  return [
+    `namespaces/${namespace}`,
+    `customresourcedefinitions/${resource}.${group}`,
+    ...(isKind(before, 'PersistentVolumeClaim')
+      ? [`persistentvolumes/${getStringAtPath(before, 'spec', 'volumeName')}`]
+      : []),
+  ];
+}
+
+interface Candidate extends KeyHistory {
+  before: Version | undefined;
+  readonly after: Version | undefined;
+}
+
+/** A period compares its two ends. For an alert, an object's first deletion counts, whatever was created in its place. */
+function chooseVersions(history: KeyHistory, { from, deletions }: Period): Candidate {
+  const { versions } = history;
+  const deletionIndex = versions.findIndex(({ revision, value }) => revision > from && value === undefined);
+  if (deletions !== undefined && deletionIndex >= 0)
+    return { ...history, before: versions[deletionIndex - 1], after: undefined };
+  return {
+    ...history,
+    before: versions.findLast(({ revision }) => revision <= from),
+    after: versions.at(-1),
+  };
+}
+
+/**
+ * Moves `before` back to the last version that was not yet marked for deletion. An object that was terminating throughout
+ * the period is not part of the incident.
+ */
+async function skipMarkedVersions(
+  candidates: readonly Candidate[],
+  objects: Map<Version | undefined, StoredObject>,
+): Promise<void> {
+  const findEarlier = ({ versions, before, after }: Candidate): Version | undefined => {
+    const [oldObject, newObject] = [objects.get(before)?.object, objects.get(after)?.object];
+    const hasDeletionEnded =
+      newObject === undefined || (isMarkedForDeletion(newObject) && !isTerminating(newObject));
+    if (oldObject === undefined || !isMarkedForDeletion(oldObject) || !hasDeletionEnded) return undefined;
+    const earlier = versions[versions.indexOf(before!) - 1];
+    return earlier?.value && earlier;
+  };
+  for (let pending = candidates; pending.length > 0;) {
+    pending = pending.filter((candidate) => findEarlier(candidate) !== undefined);
+    for (const candidate of pending) candidate.before = findEarlier(candidate);
+    for (const [version, object] of await readVersions(pending.map(({ before }) => before)))
+      objects.set(version, object);
+  }
+}

@@ -1,0 +1,130 @@
+/* Turns an alert, a time or a revision range into revisions of the current timeline. */
+import { createWriteTimeLookup, type RestorePointCatalog, type RestorePoints } from '@etcd-kloset/catalog';
+import { formatTime } from '@etcd-kloset/errors';
+import {
+  findMassDeletions,
+  isIgnoredNamespace,
+  MASS_DELETION_HISTORY_MS,
+  type MassDeletionPolicy,
+} from '@etcd-kloset/kloset';
+import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
+import { RevertError } from '../revert-error.ts';
+
+/** The revisions greater than `from`, up to and including `to`. */
+export interface Period {
+  readonly from: number;
+  readonly to: number;
+  readonly ranges: readonly RestorePoints[];
+  /** The revision had been written by this time. */
+  readonly findWriteTime: (revision: number) => Date;
+  /** Set for an alert, whose incident has only the deletions of the period. Cluster-wide objects always belong to it. */
+  readonly deletions?: { readonly includesNamespace: (name: string) => boolean } | undefined;
+  readonly warnings: readonly string[];
+}
+
+/** Without `since`, the period is the last hour that the backup has. */
+type PeriodRequest =
+  | { readonly from: number; readonly to: number }
+  | { readonly since?: Date | undefined; readonly until?: Date | undefined };
+
+/** An alert that the stored policy does not explain is assumed to last for the window in which deletions are counted. */
+const ALERT_WINDOW_MS = 5 * MINUTE_MS;
+
+/** @throws RevertError `revert.not-stored` */
+export function resolvePeriod(catalog: RestorePointCatalog, request: PeriodRequest): Period {
+  const timeline = openTimeline(catalog);
+  if ('from' in request) return timeline.toPeriod(request.from, request.to);
+  const until = request.until ?? timeline.findWriteTime(timeline.last);
+  const since = request.since ?? new Date(+until - HOUR_MS);
+  const [from, to] = [timeline.findRevisionAt(since), timeline.findRevisionAt(until)];
+  // Where the times of the writes are unknown, the period must extend to the next known time to include the incident.
+  const isEndInexact = to < timeline.last && !timeline.isTimeExact(to + 1);
+  const isBeforeBackup = request.since !== undefined && timeline.findWriteTime(from) > since;
+  return {
+    ...timeline.toPeriod(from, isEndInexact ? timeline.findRevisionAt(timeline.findWriteTime(to + 1)) : to),
+    warnings: [
+      ...(isEndInexact
+        ? [
+            `the times of the writes around ${formatTime(until.toISOString())} are unknown, so the period ends at ${formatTime(timeline.findWriteTime(to + 1).toISOString())}`,
+          ]
+        : []),
+      ...(isBeforeBackup
+        ? [
+            `the backup does not reach back to ${formatTime(since.toISOString())}, so the period begins at revision ${from}`,
+          ]
+        : []),
+    ],
+  };
+}
+
+/**
+ * @param id as an alert prints it, such as `deletion/2026-12-31T06:56/52/1#4`
+ * @throws RevertError `revert.not-stored`
+ */
+export function resolveDeletionIncident(
+  catalog: RestorePointCatalog,
+  id: string,
+  policy: MassDeletionPolicy,
+): Period {
+  const timeline = openTimeline(catalog);
+  const [, minute, revision] = id.split('/');
+  const [sinceMs, from] = [Date.parse(`${minute!}Z`), Number(revision)];
+  const segments = timeline.segments.filter(
+    ({ receivedMs }) => receivedMs >= sinceMs - MASS_DELETION_HISTORY_MS && receivedMs < sinceMs + DAY_MS,
+  );
+  const deletion = findMassDeletions(segments, catalog.intactSnapshots, policy).find(
+    ({ revisionBefore }) => revisionBefore === from,
+  );
+  const to = timeline.findRevisionAt(new Date(+(deletion?.until ?? sinceMs + ALERT_WINDOW_MS) - 1));
+  // Revisions that were received late are dated by their segment, which may be after the end of the deletion.
+  const period = timeline.toPeriod(from, Math.max(to, deletion?.lastRevision ?? 0));
+  if (period.to <= from || +timeline.findWriteTime(period.to) < sinceMs)
+    throw new RevertError('revert.not-stored', `the current timeline of this cluster has no incident ${id}`, {
+      advice:
+        'Check --cluster and --store. Without an argument, `etcd-kloset revert` lists the recent changes.',
+    });
+  const includesNamespace = (name: string): boolean =>
+    deletion?.isOnlyNamespaces === true
+      ? deletion.deletedNamespaces!.includes(name)
+      : !isIgnoredNamespace(name, policy.ignoreNamespaces);
+  return { ...period, deletions: { includesNamespace } };
+}
+
+function openTimeline(catalog: RestorePointCatalog) {
+  const ranges = catalog.ranges.filter(({ isCurrentTimeline }) => isCurrentTimeline);
+  if (ranges.length === 0)
+    throw new SnapshotOperationError('moment.none', 'the cluster has no restorable snapshot');
+  const { timeline, from: first } = ranges[0]!;
+  const last = ranges.at(-1)!.to;
+  const lookUp = createWriteTimeLookup(timeline);
+  const findWriteTime = (revision: number): Date => lookUp(revision)!.time;
+  return {
+    last,
+    segments: timeline.segments,
+    findWriteTime,
+    isTimeExact: (revision: number): boolean => lookUp(revision)!.isExact,
+    /** The last revision that was certainly written by a time. The first snapshot is the oldest state with a known time. */
+    findRevisionAt(time: Date): number {
+      let [low, high] = [first, last];
+      while (low < high) {
+        const middle = Math.ceil((low + high) / 2);
+        if (findWriteTime(middle) <= time) low = middle;
+        else high = middle - 1;
+      }
+      return Math.max(low, ranges[0]!.snapshots[0]!.revision);
+    },
+    toPeriod(from: number, to: number): Period {
+      const missing = [from, to].find(
+        (revision) => !ranges.some((each) => each.from <= revision && revision <= each.to),
+      );
+      if (missing === undefined) return { from, to, ranges, findWriteTime, warnings: [] };
+      throw new RevertError('revert.not-stored', `the backup does not have revision ${missing}`, {
+        advice:
+          missing > last
+            ? `It ends at revision ${last}. Wait for continuous backup, or run \`etcd-kloset backup\`.`
+            : '`etcd-kloset restore-points` lists the revisions that it has.',
+      });
+    },
+  };
+}

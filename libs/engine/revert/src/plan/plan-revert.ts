@@ -1,0 +1,147 @@
+import { formatCountWithNoun } from '@etcd-kloset/errors';
+import {
+  getStringAtPath,
+  type Json,
+  type JsonObject,
+  LAST_APPLIED,
+  rankForApply,
+  type Recreatable,
+  toJson,
+  typeHasSecretFields,
+} from '@etcd-kloset/kubernetes';
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { findObject, type KubeApi, REQUESTS_AT_ONCE } from '../cluster/kube-api.ts';
+import { type IncidentChanges, type ObjectChange } from '../incident/object-changes.ts';
+import { type FieldEdit, formatFieldPath } from '../objects/field-edits.ts';
+import { hasManager } from '../objects/field-managers.ts';
+import {
+  formatObjectName,
+  getFields,
+  getList,
+  getMetadata,
+  isFinishedJob,
+  isKind,
+} from '../objects/object-fields.ts';
+import { KubeStatusError } from '../revert-error.ts';
+import { keepHelmReleasesConsistent } from './helm-releases.ts';
+import { buildObjectPath, isWrite, planStep, skipStep, type Step, type StepOptions } from './plan-step.ts';
+import { getVolumeName, planVolumes, type VolumePlan } from './volumes.ts';
+
+interface PlanOptions extends StepOptions {
+  readonly recreate: readonly Recreatable[];
+  /** The last revision before the incident. */
+  readonly revisionBefore: number;
+}
+
+export interface RevertPlan extends VolumePlan {
+  readonly options: PlanOptions;
+  readonly warnings: readonly string[];
+}
+
+/** Compares each change with the live cluster. It only reads. @returns the steps in the order in which objects depend on each other */
+export async function planRevert(
+  api: KubeApi,
+  { changes }: IncidentChanges,
+  options: PlanOptions,
+): Promise<RevertPlan> {
+  const getRank = ({ before, after }: ObjectChange): number => rankForApply((before ?? after)!).rank;
+  const independentSteps = await mapConcurrently(
+    changes.toSorted((a, b) => getRank(a) - getRank(b)),
+    REQUESTS_AT_ONCE,
+    async (change) => {
+      try {
+        return planStep(change, await findObject(api, buildObjectPath(change)), options);
+      } catch (error) {
+        if (!(error instanceof KubeStatusError)) throw error;
+        return skipStep({ change, live: undefined }, `It cannot be read: ${error.message}`);
+      }
+    },
+  );
+  const volumePlan = await planVolumes(
+    api,
+    await keepHelmReleasesConsistent(api, independentSteps, options.revisionBefore),
+  );
+  const replacedVolumes = new Set(
+    volumePlan.steps.flatMap(({ change }) =>
+      options.recreate.includes('volumes') && volumePlan.claimsWithoutVolume.has(change.key)
+        ? getVolumeName(change.before)
+        : [],
+    ),
+  );
+  const steps = volumePlan.steps.filter(
+    ({ change }) => !isKind(change.before, 'PersistentVolume') || !replacedVolumes.has(change.place.name!),
+  );
+  return { ...volumePlan, steps, options, warnings: listWarnings(steps.filter(isWrite)) };
+}
+
+function listWarnings(writes: readonly Step[]): string[] {
+  const byReconciler = Map.groupBy(writes, ({ change, live }) =>
+    [live, change.before, change.after].map(findReconciler).find(Boolean),
+  );
+  const accountCount = writes.filter(
+    ({ action, change }) => action === 'create' && isKind(change.before, 'ServiceAccount'),
+  ).length;
+  return [
+    ...[...byReconciler].flatMap(([reconciler, steps]) =>
+      reconciler === undefined
+        ? []
+        : `${reconciler} manages ${formatObjectName(steps[0]!.change.place)}${steps.length === 1 ? '' : ` and ${steps.length - 1} more`}, and will repeat the change unless you correct its source or suspend it first`,
+    ),
+    ...(accountCount === 0
+      ? []
+      : [
+          `tokens that were issued for ${formatCountWithNoun(accountCount, 'deleted ServiceAccount')} stay invalid. Pods get new ones`,
+        ]),
+  ];
+}
+
+function findReconciler(object: JsonObject | undefined): string | undefined {
+  const names = ['labels', 'annotations'].flatMap((section) =>
+    Object.keys(getFields(object, 'metadata', section)),
+  );
+  const isArgo = names.some((name) => /^argocd\.argoproj\.io\/(tracking-id|instance)$/.test(name));
+  if (isArgo || hasManager(object, (name) => name.startsWith('argocd'))) return 'Argo CD';
+  if (names.some((name) => /^(kustomize|helm)\.toolkit\.fluxcd\.io\/name$/.test(name))) return 'Flux';
+  const owner = getList(object, 'metadata', 'ownerReferences').find(({ controller }) => controller === true);
+  // The owner of a deleted object is restored with it, and has no reason to delete it again.
+  return owner === undefined || getMetadata(object, 'resourceVersion') === ''
+    ? undefined
+    : `The controller of its ${getStringAtPath(owner, 'kind')}`;
+}
+
+const MAX_VALUE_LENGTH = 60;
+
+/** Returns short lines about what a step writes. They never contain a secret value. */
+export function describeStep({ change, action, edits, restoresOwners }: Step, plan: RevertPlan): string[] {
+  const object = (change.before ?? change.after)!;
+  if (action === 'create') {
+    if (isKind(object, 'Job.batch'))
+      return [
+        isFinishedJob(object)
+          ? 'as finished, so that it does not run again'
+          : 'suspended, so that it does not run again',
+      ];
+    if (getVolumeName(object) === '') return [];
+    if (!plan.claimsWithoutVolume.has(change.key)) return [`bound to its volume ${getVolumeName(object)}`];
+    return [
+      plan.options.recreate.includes('volumes')
+        ? 'with a new, empty volume'
+        : `its volume ${getVolumeName(object)} was deleted; --recreate volumes gives it an empty one`,
+    ];
+  }
+  const isSecret = typeHasSecretFields({
+    apiVersion: getStringAtPath(object, 'apiVersion'),
+    kind: getStringAtPath(object, 'kind'),
+  });
+  const formatValue = (value: Json | undefined): string => {
+    const text = value === undefined ? 'absent' : toJson(value);
+    return text.length > MAX_VALUE_LENGTH ? `${text.slice(0, MAX_VALUE_LENGTH - 1)}…` : text;
+  };
+  const describeEdit = (edit: FieldEdit): string =>
+    formatFieldPath(edit) +
+    (isSecret ? '' : `: ${formatValue(edit.liveValue)} -> ${formatValue(edit.oldValue)}`);
+  return [
+    ...edits.filter(({ path }) => path.at(-1) !== LAST_APPLIED).map(describeEdit),
+    ...(action === 'update' && restoresOwners ? ['metadata.ownerReferences'] : []),
+  ];
+}

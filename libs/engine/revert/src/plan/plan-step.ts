@@ -1,0 +1,202 @@
+/* Decides what to do with one object. It is pure, so that a write can repeat the decision when the object has changed. */
+import { isDeepStrictEqual } from 'node:util';
+import {
+  findRecreatingComponent,
+  getAtPath,
+  getStringAtPath,
+  type JsonObject,
+  LAST_APPLIED,
+  toManifest,
+} from '@etcd-kloset/kubernetes';
+import { buildPath, UNFINISHED_MANAGER } from '../cluster/kube-api.ts';
+import { classifyChange, formatOwners, listLostFinalizers } from '../incident/classify-change.ts';
+import { type ObjectChange } from '../incident/object-changes.ts';
+import { type FieldEdit, formatFieldPath, listFieldEdits } from '../objects/field-edits.ts';
+import { hasManager } from '../objects/field-managers.ts';
+import { getFinalizers, getMetadata, isKind, isTerminating, toContent } from '../objects/object-fields.ts';
+
+export interface StepOptions {
+  /** Also reverts what was changed again after the incident. */
+  readonly overwriteConflicts: boolean;
+  readonly deleteCreated: boolean;
+}
+
+export interface Step {
+  readonly change: ObjectChange;
+  readonly live: JsonObject | undefined;
+  /**
+   * - `finish`: an interrupted run has written the object, but not its owners and field managers.
+   * - `keep`: the incident created the object, and the user has not asked to delete it.
+   * - `none`: there is nothing to write.
+   */
+  readonly action: 'create' | 'update' | 'finish' | 'delete' | 'keep' | 'none';
+  readonly edits: readonly FieldEdit[];
+  readonly restoresOwners: boolean;
+  /** Sentences about the parts of the change that will not be reverted. */
+  readonly problems: readonly string[];
+}
+
+export function isWrite({ action }: Step): boolean {
+  return action !== 'keep' && action !== 'none';
+}
+
+/** Returns a step that writes nothing. */
+export function skipStep(
+  { change, live }: Pick<Step, 'change' | 'live'>,
+  ...problems: readonly string[]
+): Step {
+  return { change, live, action: 'none', edits: [], restoresOwners: false, problems };
+}
+
+export function buildObjectPath({ place, before, after }: ObjectChange, isCollection = false): string {
+  const apiVersion = getStringAtPath(toManifest((before ?? after)!).manifest, 'apiVersion');
+  return buildPath(apiVersion, isCollection ? { ...place, name: undefined } : place);
+}
+
+export function planStep(change: ObjectChange, live: JsonObject | undefined, options: StepOptions): Step {
+  const subject = { change, live };
+  if (change.type === 'created') return planDeletion(change, live, options);
+  if (live === undefined && change.type === 'changed')
+    return skipStep(subject, 'It was deleted after the incident.');
+  if (live === undefined)
+    return isRunToCompletion(change.before!)
+      ? skipStep(subject, 'It is a Pod that runs to completion, so restoring it would run it again.')
+      : { ...skipStep(subject), action: 'create', restoresOwners: true };
+  if (isTerminating(live))
+    return skipStep(
+      subject,
+      isKind(live, 'PersistentVolumeClaim')
+        ? 'It is terminating, which Kubernetes cannot undo. Once its volume is retained, stop the pods that use it, and run this command again.'
+        : 'It is terminating, which Kubernetes cannot undo. Run this command again when it is gone.',
+    );
+  return planUpdate(change, live, options);
+}
+
+function isRunToCompletion(object: JsonObject): boolean {
+  return (
+    isKind(object, 'Pod') && ['Never', 'OnFailure'].includes(getStringAtPath(object, 'spec', 'restartPolicy'))
+  );
+}
+
+function planUpdate(change: ObjectChange, live: JsonObject, { overwriteConflicts }: StepOptions): Step {
+  const before = change.before!;
+  const isUnfinished = hasManager(live, (name) => name === UNFINISHED_MANAGER);
+  const isDeletion = change.type === 'deleted';
+  if (isDeletion && isUnfinished)
+    return { ...skipStep({ change, live }), action: 'finish', restoresOwners: true };
+  // The state after the incident says nothing about an object that was created later in place of a deleted one.
+  const after =
+    !isDeletion || getMetadata(change.after, 'uid') === getMetadata(live, 'uid') ? change.after : undefined;
+  if (after !== undefined && after['apiVersion'] !== before['apiVersion'])
+    return skipStep(
+      { change, live },
+      'The incident changed its API version, so its fields cannot be compared.',
+    );
+  // A controller's defaults are completed. What a user has created since is a decision that stays.
+  const isUsersReplacement = after === undefined && findRecreatingComponent(live) === undefined;
+  const differences = listFieldEdits(toContent(before), after && toContent(after), toContent(live));
+  const isConflict = (edit: FieldEdit): boolean =>
+    !overwriteConflicts && (edit.isConflict || isUsersReplacement);
+  const conflicts = differences.filter(isConflict).map(formatFieldPath);
+  const dangers = new Map(
+    differences.filter((edit) => !isConflict(edit)).map((edit) => [edit, findDanger(change, live, edit)]),
+  );
+  const edits = [...dangers].flatMap(([edit, danger]) => (danger === undefined ? edit : []));
+  const lostFinalizers =
+    after === undefined
+      ? []
+      : listLostFinalizers(before, after).filter((name) => listLostFinalizers(before, live).includes(name));
+  if (lostFinalizers.length > 0) {
+    const liveValue = getFinalizers(live);
+    edits.push({
+      path: ['metadata', 'finalizers'],
+      oldValue: [...liveValue, ...lostFinalizers],
+      liveValue,
+      isConflict: false,
+    });
+  }
+  const lacksOwners =
+    after !== undefined && ![formatOwners(after), formatOwners(live)].includes(formatOwners(before));
+  const restoresOwners = lacksOwners && (overwriteConflicts || formatOwners(live) === formatOwners(after));
+  if (lacksOwners && !restoresOwners) conflicts.push('metadata.ownerReferences');
+  return {
+    change,
+    live,
+    action: edits.length > 0 || restoresOwners ? 'update' : isUnfinished ? 'finish' : 'none',
+    edits: edits.length === 0 ? [] : [...edits, ...listLastAppliedEdit(before, after, live)],
+    restoresOwners,
+    problems: [
+      ...(conflicts.length === 0
+        ? []
+        : [
+            `${isUsersReplacement ? 'It was created again, and differs in' : 'Later changes conflict in'} ${conflicts.join(', ')}. --overwrite-conflicts reverts them.`,
+          ]),
+      ...[...dangers.values()].filter((danger) => danger !== undefined),
+    ],
+  };
+}
+
+/** The next `kubectl apply` compares its file with this annotation. A later apply has replaced it for good. */
+function listLastAppliedEdit(
+  before: JsonObject,
+  after: JsonObject | undefined,
+  live: JsonObject,
+): FieldEdit[] {
+  const path = ['metadata', 'annotations', LAST_APPLIED];
+  const [oldValue, incidentValue, liveValue] = [before, after, live].map((object) =>
+    getAtPath(object, ...path),
+  );
+  return oldValue !== liveValue && incidentValue === liveValue
+    ? [{ path, oldValue, liveValue, isConflict: false }]
+    : [];
+}
+
+/** Returns why a field must not get its old value. */
+function findDanger({ type }: ObjectChange, live: JsonObject, edit: FieldEdit): string | undefined {
+  const field = formatFieldPath(edit);
+  const scalingPolicy = 'spec.persistentVolumeClaimRetentionPolicy.whenScaled';
+  const mayReleaseVolume = isKind(live, 'PersistentVolume')
+    ? field === 'spec.persistentVolumeReclaimPolicy' && edit.oldValue !== 'Retain'
+    : isKind(live, 'StatefulSet.apps') &&
+      ((field === scalingPolicy && edit.oldValue === 'Delete') ||
+        (field === 'spec.replicas' &&
+          Number(edit.oldValue) < Number(edit.liveValue) &&
+          getAtPath(live, ...scalingPolicy.split('.')) === 'Delete'));
+  if (mayReleaseVolume) return `Reverting ${field} could erase a volume, so change it yourself.`;
+  const resumesJob = type === 'deleted' && isKind(live, 'Job.batch') && field === 'spec.suspend';
+  return resumesJob ? 'It stays suspended, because it would run again.' : undefined;
+}
+
+/** Deleting one of these would take data with it that the incident did not create. */
+const CONTAINERS = [
+  'Namespace',
+  'PersistentVolume',
+  'PersistentVolumeClaim',
+  'CustomResourceDefinition.apiextensions.k8s.io',
+];
+
+function planDeletion(change: ObjectChange, live: JsonObject | undefined, options: StepOptions): Step {
+  const subject = { change, live };
+  const isGone =
+    live === undefined ||
+    isTerminating(live) ||
+    getMetadata(live, 'uid') !== getMetadata(change.after, 'uid');
+  if (isGone) return skipStep(subject);
+  if (!options.deleteCreated) return { ...skipStep(subject), action: 'keep' };
+  if (isKind(live, ...CONTAINERS))
+    return skipStep(subject, 'Deleting it could delete other data, so delete it yourself.');
+  if (!options.overwriteConflicts && classifyChange(change.after, live) !== undefined)
+    return skipStep(subject, 'It was changed after the incident. --overwrite-conflicts deletes it.');
+  return { ...skipStep(subject), action: 'delete' };
+}
+
+/** Whether a step that was planned again still does what the user has confirmed. */
+export function isSameWrite(planned: Step, current: Step): boolean {
+  const summarize = ({ action, edits, restoresOwners }: Step): unknown => [action, edits, restoresOwners];
+  // A controller may create its default, such as a namespace's ServiceAccount, before the revert creates the old object.
+  const completesDefault =
+    planned.action === 'create' &&
+    current.live !== undefined &&
+    findRecreatingComponent(current.live) !== undefined;
+  return completesDefault || isDeepStrictEqual(summarize(planned), summarize(current));
+}

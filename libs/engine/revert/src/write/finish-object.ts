@@ -1,0 +1,100 @@
+/* The second write to an object. It can be repeated, and its last request removes the mark of an unfinished object. */
+import { getAtPath, getStringAtPath, type JsonObject } from '@etcd-kloset/kubernetes';
+import { buildVolumePath, findObject, UNFINISHED_MANAGER } from '../cluster/kube-api.ts';
+import { hasManager, returnFields } from '../objects/field-managers.ts';
+import {
+  getFields,
+  getList,
+  getMetadata,
+  isFinishedJob,
+  isKind,
+  isTerminating,
+  withFields,
+  withoutFields,
+} from '../objects/object-fields.ts';
+import { buildObjectPath, type Step } from '../plan/plan-step.ts';
+import { getVolumeName, isReservedFor } from '../plan/volumes.ts';
+import { RevertError } from '../revert-error.ts';
+import { changedSincePlanError, editObject, type WriteContext } from './write-context.ts';
+
+export async function finishObject(context: WriteContext, step: Step, written: JsonObject): Promise<void> {
+  const { api } = context;
+  const isUnfinished = hasManager(written, (name) => name === UNFINISHED_MANAGER);
+  if (!isUnfinished && !step.restoresOwners) return;
+  const before = step.change.before!;
+  const path = buildObjectPath(step.change);
+  const isRestored = step.change.type === 'deleted';
+  if (isRestored) await bindVolume(context, written, before);
+  const ownerReferences = step.restoresOwners ? await findOwnerReferences(context, step) : undefined;
+  const isRestoredJob = isRestored && isKind(before, 'Job.batch');
+  const object =
+    isRestoredJob && isFinishedJob(before) && !isFinishedJob(written)
+      ? await editObject(api, `${path}/status`, written, (job) => ({
+          ...job,
+          status: getFields(before, 'status'),
+        }))
+      : written;
+  const wasSuspended = getAtPath(before, 'spec', 'suspend') === true;
+  await editObject(api, path, object, (current) => {
+    const finished = withFields(current, 'metadata', {
+      managedFields: returnFields(current, UNFINISHED_MANAGER, before),
+      ...(ownerReferences !== undefined && { ownerReferences }),
+      ...(isRestoredJob && { labels: withGeneratedLabels(current, before) }),
+    });
+    // The Job controller ignores a finished Job, so only now can it be resumed.
+    return isRestoredJob && isFinishedJob(current)
+      ? withFields(finished, 'spec', { suspend: wasSuspended })
+      : finished;
+  });
+  if (isRestoredJob && !isFinishedJob(before) && !wasSuspended)
+    context.reportLoss(
+      step,
+      'It had not finished, and is suspended so that it does not run again. Set spec.suspend to false to run it.',
+    );
+}
+
+/** A manifest omits the labels with a Job's name and UID, and the API server adds them again only to the template. */
+function withGeneratedLabels(job: JsonObject, oldJob: JsonObject): JsonObject {
+  const generated = Object.entries(getFields(job, 'spec', 'template', 'metadata', 'labels')).filter(
+    ([name]) => getMetadata(oldJob, 'labels', name) !== '',
+  );
+  return { ...Object.fromEntries(generated), ...getFields(job, 'metadata', 'labels') };
+}
+
+/** The garbage collector deletes an object whose owner has another UID, so each reference gets the owner's current one. */
+async function findOwnerReferences(
+  { findOwner, missing, reportLoss }: WriteContext,
+  step: Step,
+): Promise<JsonObject[]> {
+  const before = step.change.before!;
+  const references: JsonObject[] = [];
+  for (const reference of getList(before, 'metadata', 'ownerReferences')) {
+    const owner = await findOwner(reference, before);
+    const name = `${getStringAtPath(reference, 'kind')}/${getStringAtPath(reference, 'name')}`;
+    if (owner !== undefined && !isTerminating(owner))
+      references.push({ ...reference, uid: getMetadata(owner, 'uid') });
+    else if ([...missing].some(({ change }) => getMetadata(change.before, 'uid') === reference['uid']))
+      throw new RevertError('revert.waiting', `Its owner ${name} is not restored yet.`);
+    else reportLoss(step, `Its owner ${name} no longer exists, so it was restored without that owner.`);
+  }
+  return references;
+}
+
+/** A retained volume stays reserved for the UID of its deleted claim. It goes straight to the new claim, and is never free. */
+async function bindVolume({ api }: WriteContext, claim: JsonObject, oldClaim: JsonObject): Promise<void> {
+  if (getVolumeName(claim) === '' || getVolumeName(claim) !== getVolumeName(oldClaim)) return;
+  const path = buildVolumePath(getVolumeName(claim));
+  const volume = await findObject(api, path);
+  const uid = getMetadata(claim, 'uid');
+  if (volume === undefined || ['', uid].includes(getStringAtPath(volume, 'spec', 'claimRef', 'uid'))) return;
+  await editObject(api, path, volume, (current) => {
+    if (
+      !isReservedFor(current, claim) ||
+      getAtPath(current, 'spec', 'persistentVolumeReclaimPolicy') !== 'Retain'
+    )
+      throw changedSincePlanError();
+    return withFields(current, 'spec', {
+      claimRef: { ...withoutFields(getFields(current, 'spec', 'claimRef'), 'resourceVersion'), uid },
+    });
+  });
+}

@@ -1,0 +1,166 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { getStringAtPath, type JsonObject, rankForApply } from '@etcd-kloset/kubernetes';
+import { forEachConcurrently } from '@etcd-kloset/timing';
+import { buildVolumePath, createOwnerFinder, type KubeApi, REQUESTS_AT_ONCE } from '../cluster/kube-api.ts';
+import { type ObjectChange } from '../incident/object-changes.ts';
+import { getMetadata, withFields } from '../objects/object-fields.ts';
+import { type RevertPlan } from '../plan/plan-revert.ts';
+import { buildObjectPath, isWrite, type Step } from '../plan/plan-step.ts';
+import { hasStatus, KubeStatusError, RevertError } from '../revert-error.ts';
+import { finishObject } from './finish-object.ts';
+import { editObject, type WriteContext } from './write-context.ts';
+import { writeObject, type WrittenStep } from './write-object.ts';
+
+export interface RevertOutcome {
+  readonly written: ReadonlySet<ObjectChange>;
+  /** What failed or was lost while writing. The problems of the plan are not repeated. */
+  readonly problems: ReadonlyMap<ObjectChange, ReadonlySet<string>>;
+  /** The revisions of the writes, which a later revert can reverse. Undefined if nothing was written. */
+  readonly revisions: { readonly from: number; readonly to: number } | undefined;
+}
+
+interface WriteOptions {
+  /** How long to retry objects that wait for a webhook, a definition or another object. */
+  readonly waitMs: number;
+  readonly note: (sentence: string) => void;
+  readonly signal: AbortSignal;
+}
+
+const RETRY_MS = 1000;
+
+/** @throws RevertError if a volume cannot be protected or the API server is unreachable; the signal's reason */
+export async function writePlan(
+  cluster: KubeApi,
+  plan: RevertPlan,
+  { waitMs, note, signal }: WriteOptions,
+): Promise<RevertOutcome> {
+  const revisions = { from: Infinity, to: 0 };
+  const recordRevision = (object: JsonObject | undefined): void => {
+    const revision = Number(getMetadata(object, 'resourceVersion'));
+    if (revision > 0)
+      Object.assign(revisions, {
+        from: Math.min(revisions.from, revision - 1),
+        to: Math.max(revisions.to, revision),
+      });
+  };
+  const api: KubeApi = {
+    ...cluster,
+    async request(method, path, body) {
+      const answer = await cluster.request(method, path, body);
+      if (method === 'POST' || method === 'PUT') recordRevision(answer);
+      return answer;
+    },
+  };
+  for (const { name, volume } of plan.volumesToRetain)
+    await editObject(cluster, buildVolumePath(name), volume, (current) =>
+      withFields(current, 'spec', { persistentVolumeReclaimPolicy: 'Retain' }),
+    );
+
+  const problems = new Map<ObjectChange, Set<string>>();
+  const context: WriteContext = {
+    api,
+    plan,
+    findOwner: createOwnerFinder(api),
+    missing: new Set(
+      plan.steps.filter(
+        ({ change, live, action }) =>
+          change.type === 'deleted' && (action === 'create' || (live === undefined && action === 'none')),
+      ),
+    ),
+    reportLoss: ({ change }, sentence) =>
+      problems.set(change, (problems.get(change) ?? new Set<string>()).add(sentence)),
+  };
+  const firstWrites = new Map<Step, WrittenStep>();
+  const written = new Set<ObjectChange>();
+  const waiting = new Map<Step, RevertError>();
+  const restoresDefinition = plan.steps.some(
+    (step) => isWrite(step) && step.change.place.resource === 'customresourcedefinitions',
+  );
+  const carryOut = async (step: Step): Promise<void> => {
+    waiting.delete(step);
+    try {
+      const firstWrite = firstWrites.get(step) ?? (await writeObject(context, step));
+      firstWrites.set(step, firstWrite);
+      context.missing.delete(step);
+      if (step.action !== 'delete') await finishObject(context, firstWrite.step, firstWrite.object!);
+      written.add(step.change);
+    } catch (error) {
+      if (
+        !(error instanceof RevertError) ||
+        error.code === 'revert.unreachable' ||
+        error.code === 'revert.bad-kubeconfig'
+      )
+        throw error;
+      if (isTemporary(error) || (restoresDefinition && hasStatus(error, 404))) waiting.set(step, error);
+      else context.reportLoss(step, describeFailure(error));
+    }
+  };
+  const carryOutInOrder = async (steps: readonly Step[]): Promise<void> => {
+    for (const ofRank of Map.groupBy(
+      steps,
+      ({ change }) => rankForApply((change.before ?? change.after)!).rank,
+    ).values())
+      await forEachConcurrently(ofRank, { atOnce: REQUESTS_AT_ONCE }, carryOut);
+  };
+  const retryWaiting = async (): Promise<void> => {
+    const deadline = Date.now() + waitMs;
+    for (let round = 0; waiting.size > 0; round++) {
+      const waitingCount = waiting.size;
+      await carryOutInOrder(plan.steps.filter((step) => waiting.has(step)));
+      if (waiting.size < waitingCount) continue;
+      // An object that waits for another one can only continue if the API server accepts that one.
+      const refusal = [...waiting.values()].find((error) => error instanceof KubeStatusError);
+      if (refusal === undefined || Date.now() >= deadline) return;
+      if (round % 15 === 3) note(`retrying ${waiting.size} of the objects: ${refusal.message}`);
+      await sleep(RETRY_MS, undefined, { signal }).catch(() => signal.throwIfAborted());
+    }
+  };
+
+  const writes = plan.steps.filter((step) => isWrite(step) && step.action !== 'delete');
+  const deletions = plan.steps.filter(({ action }) => action === 'delete').reverse();
+  /** A deletion's answer has no revision, so the revisions of a list before and after it stand in. */
+  const recordCurrentRevision = async (offset: number): Promise<void> => {
+    if (deletions.length === 0) return;
+    const list = await api.request('GET', `${buildObjectPath(deletions[0]!.change, true)}?limit=1`);
+    recordRevision({
+      metadata: { resourceVersion: String(Number(getMetadata(list, 'resourceVersion')) + offset) },
+    });
+  };
+  await carryOutInOrder(writes.filter((step) => !createsInterceptor(step)));
+  // A webhook that the incident created may be what refuses the other writes.
+  await recordCurrentRevision(1);
+  await carryOutInOrder(deletions);
+  await retryWaiting();
+  await recordCurrentRevision(0);
+  const stillWaiting = new Map(waiting);
+  waiting.clear();
+  await carryOutInOrder(writes.filter(createsInterceptor));
+  await retryWaiting();
+  for (const [step, error] of [...stillWaiting, ...waiting]) context.reportLoss(step, describeFailure(error));
+  return { written, problems, revisions: written.size === 0 || revisions.to === 0 ? undefined : revisions };
+}
+
+/** Webhooks, admission policies and API services return last, because they refuse requests until their pods run. */
+function createsInterceptor({ action, change }: Step): boolean {
+  return (
+    action === 'create' &&
+    /^(admissionregistration|apiregistration)\.k8s\.io\//.test(getStringAtPath(change.before, 'apiVersion'))
+  );
+}
+
+/** In a new namespace, controllers must first create the default ServiceAccount and count the quota. */
+function isTemporary(error: RevertError): boolean {
+  return (
+    error.code === 'revert.waiting' ||
+    hasStatus(error, 429, 500, 503, 504) ||
+    (hasStatus(error, 403) && /serviceaccount .* not found|status unknown for quota/.test(error.message))
+  );
+}
+
+function describeFailure(error: RevertError): string {
+  if (!(error instanceof KubeStatusError)) return error.message;
+  const advice = error.message.includes('failed calling webhook')
+    ? ' Run this command again when the webhook answers. If it blocks its own pods, set its failurePolicy to Ignore until then.'
+    : '';
+  return `The API server refused it: ${error.message.replace(/\.?$/, '.')}${advice}`;
+}

@@ -1,0 +1,220 @@
+import path from 'node:path';
+import { type JsonObject } from '@etcd-kloset/kubernetes';
+import { type KubeApi, planRevert, writePlan } from '@etcd-kloset/revert';
+import { connectToCluster } from '@etcd-kloset/revert/connect';
+import { describeWith, EtcdCluster, run } from '@etcd-kloset/testing';
+import { type ClusterState, requireRevertTools, RevertBed } from './support/revert-bed.ts';
+import { INCIDENTS, type Scene } from './support/revert-incidents.ts';
+import { buildConfigMaps, buildDeployment, buildObject, buildSecret } from './support/revert-objects.ts';
+
+await describeWith(requireRevertTools(), 'revert', (tools) => {
+  let bed: RevertBed;
+
+  beforeAll(async () => {
+    bed = await RevertBed.start(tools);
+    await bed.kubectl('create', buildSecret('bystander', 'first'));
+  });
+  afterAll(() => bed.stop());
+
+  async function createNamespace(namespace: string): Promise<RevertBed['kubectl']> {
+    await bed.kube.client.create('/api/v1/namespaces', { metadata: { name: namespace } });
+    for (const object of ['serviceaccounts/default', 'configmaps/kube-root-ca.crt'])
+      await bed.waitFor(object, () => bed.kube.client.get(`/api/v1/namespaces/${namespace}/${object}`));
+    return (line, ...objects) => bed.kubectl(`-n ${namespace} ${line}`, ...objects);
+  }
+
+  it.each(INCIDENTS.map((incident) => [incident.title, incident] as const))(
+    'repairs %s',
+    async (_, incident) => {
+      const { namespace, found, hasChangeLog = true } = incident;
+      let expected: ClusterState = {};
+      let command: readonly string[] = [];
+      const scene: Scene = {
+        bed,
+        namespace,
+        kubectl: await createNamespace(namespace),
+        command: () => command,
+        async revert(exitCode, ...options) {
+          const result = await bed.run(...command, '--yes', ...options);
+          expect(`exit code ${result.code}\n${result.stderr}${result.stdout}`).toContain(
+            `exit code ${exitCode}\n`,
+          );
+          return result;
+        },
+        expectField(object, fieldPath, value) {
+          const parent = fieldPath
+            .slice(0, -1)
+            .reduce((fields, name) => fields[name] as typeof fields, expected[object]!);
+          parent[fieldPath.at(-1)!] = value;
+        },
+        expected: () => expected,
+      };
+      await incident.deploy(scene);
+      await bed.startBackups({ follows: hasChangeLog });
+      // The API server refuses to list a new kind until it has filled its cache.
+      await bed.waitFor('all kinds are listed', async () => (expected = await bed.readState()));
+
+      await incident.mistake(scene);
+      await (hasChangeLog ? bed.waitUntilStored() : bed.backUp());
+      const data = { password: btoa(namespace) };
+      await bed.kube.client.mergePatch('/api/v1/namespaces/default/secrets/bystander', { data });
+      scene.expectField('secrets default/bystander', ['data'], data);
+      if ('alert' in found) {
+        const alerts = await bed.listAlerts();
+        expect(alerts).toMatchObject([{ cause: expect.stringMatching(found.alert) as string }]);
+        command = alerts[0]!.words;
+      } else command = await bed.findBurstCommand(found.burst);
+
+      await incident.repair(scene);
+      await bed.stopFollower();
+      await bed.waitForGarbageCollector();
+      await bed.waitFor('all objects are as expected', async () => {
+        const state = await bed.readState();
+        for (const name of Object.keys({ ...state, ...expected }))
+          expect({ [name]: state[name] }).toEqual({ [name]: expected[name] });
+      });
+      await incident.deployAgain(scene);
+    },
+  );
+
+  it('narrows a period by namespaces and labels, and writes only what RBAC allows', async () => {
+    const kubectl = await createNamespace('tenant');
+    const pages = ['a', 'b'].map((team) => buildObject('v1', 'ConfigMap', team, {}, { labels: { team } }));
+    await kubectl('create', buildSecret('db', 'x', { labels: { team: 'a' } }), ...pages);
+    await kubectl(
+      'create role pages --verb get,list,create,update --resource configmaps,serviceaccounts,persistentvolumeclaims',
+    );
+    await kubectl('create rolebinding pages --role pages --serviceaccount tenant:default');
+    const kubeconfig = await bed.writeKubeconfig('tenant', (await kubectl('create token default')).trim());
+    await bed.startBackups();
+    const since = new Date().toISOString();
+    await kubectl('delete secret/db configmap/a configmap/b');
+    await bed.waitUntilStored();
+    const words = ['revert', '--since', since, '-n', 'tenant', '-n', 'default', '--kubeconfig', kubeconfig];
+    expect(await bed.run(...words)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('--yes') as string,
+    });
+    expect(await bed.run(...words, '-l', 'team=c', '--yes')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('no change to the selected') as string,
+    });
+    expect(await bed.run(...words, '-l', 'team=a', '--yes')).toMatchObject({
+      code: 5,
+      stdout: expect.stringMatching(/secrets tenant\/db: .*forbidden/) as string,
+    });
+    expect(await kubectl('get configmaps,secrets -l team -o name')).toBe('configmap/a\n');
+    await bed.stopFollower();
+  });
+
+  it('refuses the backup of another cluster', async () => {
+    const other = await EtcdCluster.start();
+    try {
+      const client = await other.createClient();
+      const namespace = buildObject('v1', 'Namespace', 'kube-system', {}, { uid: 'another' });
+      const revision = Number(
+        await client.put('/registry/namespaces/kube-system', JSON.stringify(namespace)),
+      );
+      await client.put('/registry/configmaps/default/page-0', JSON.stringify(buildConfigMaps(1)[0]));
+      await client.delete('/registry/configmaps/default/page-0');
+      expect(await bed.run('backup', '--cluster', 'other', '--endpoints', other.endpoints[0]!)).toMatchObject(
+        { code: 0 },
+      );
+      expect(
+        await bed.run('revert', `${revision + 1}..${revision + 2}`, '--cluster', 'other', '--yes'),
+      ).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining('is not the cluster of this backup') as string,
+      });
+    } finally {
+      await other.stop();
+    }
+  });
+
+  describe('while writing', () => {
+    const signal = new AbortController().signal;
+    const options = { overwriteConflicts: false, deleteCreated: false, recreate: [], revisionBefore: 1 };
+    let api: KubeApi;
+    beforeAll(
+      () => void (api = connectToCluster({ kubeconfig: bed.kube.kubeconfig, context: undefined, signal })),
+    );
+    afterAll(() => api.close());
+
+    /** Makes a mistake with the Deployment `web`, and returns a function that plans its revert. */
+    async function prepare(namespace: string, type: 'changed' | 'deleted', mistake: string) {
+      const kubectl = await createNamespace(namespace);
+      await kubectl('apply --server-side', buildDeployment('web', 1, 2));
+      const read = (): Promise<JsonObject> =>
+        api.request('GET', `/apis/apps/v1/namespaces/${namespace}/deployments/web`);
+      const before = await read();
+      await kubectl(mistake);
+      const place = { prefix: '/registry/', resource: 'deployments', namespace, name: 'web' };
+      const change = {
+        key: 'web',
+        place,
+        type,
+        before,
+        after: type === 'changed' ? await read() : undefined,
+        unknownFields: [],
+      };
+      return {
+        kubectl,
+        plan: () => planRevert(api, { changes: [change], unreadable: [], routineCount: 0 }, options),
+      };
+    }
+    const write = (plan: Parameters<typeof writePlan>[1], through = api) =>
+      writePlan(through, plan, { waitMs: 0, note: () => undefined, signal });
+
+    it('leaves a field alone that has changed since the plan, but not because another field has', async () => {
+      const { kubectl, plan } = await prepare('race', 'changed', 'scale deployment web --replicas 0');
+      const confirmed = await plan();
+      await kubectl('scale deployment web --replicas 7');
+      expect([...(await write(confirmed)).problems.values()]).toEqual([
+        new Set([expect.stringContaining('after the plan')]),
+      ]);
+      expect(await kubectl('get deployment web -o jsonpath={.spec.replicas}')).toBe('7');
+      await kubectl('patch deployment web -p {"metadata":{"labels":{"later":"kept"}},"spec":{"replicas":0}}');
+      expect((await write(confirmed)).problems.size).toBe(0);
+      expect(await kubectl('get deployment web -o jsonpath={.spec.replicas},{.metadata.labels.later}')).toBe(
+        '2,kept',
+      );
+    });
+
+    it('finishes an object that an interrupted run has created', async () => {
+      const { kubectl, plan } = await prepare('halted', 'deleted', 'delete deployment web');
+      const interrupted: KubeApi = {
+        ...api,
+        request: (method, ...rest) =>
+          method === 'PUT' ? Promise.reject(new Error('killed')) : api.request(method, ...rest),
+      };
+      await expect(write(await plan(), interrupted)).rejects.toThrow('killed');
+      await expect(kubectl('apply --server-side', buildDeployment('web', 2, 2))).rejects.toThrow('conflict');
+      expect((await write(await plan())).written.size).toBe(1);
+      expect((await plan()).steps).toMatchObject([{ action: 'none', problems: [] }]);
+      await kubectl('apply --server-side', buildDeployment('web', 2, 2));
+    });
+  });
+
+  it('is not needed for an export to keep its field managers', async () => {
+    const kubectl = await createNamespace('moved');
+    await kubectl('apply --server-side', buildDeployment('api', 1, 1));
+    await kubectl('apply', buildDeployment('scaled', 1));
+    await kubectl('scale deployment scaled --replicas 4');
+    await bed.startBackups({ follows: false });
+    await kubectl('delete deployments --all');
+    const { stdout } = await bed.run(
+      'export',
+      'latest',
+      '-n',
+      'moved',
+      '--kind',
+      'deploy',
+      '-o',
+      path.join(bed.folder, 'moved'),
+    );
+    await run('sh', ['-ec', stdout.split('then run:\n')[1]!], { env: bed.toolEnvironment });
+    await kubectl('apply --server-side', buildDeployment('api', 2, 2));
+    expect(await kubectl('apply', buildDeployment('scaled', 1))).toContain('unchanged');
+    expect(await kubectl('get deployment scaled -o jsonpath={.spec.replicas}')).toBe('4');
+  });
+});
