@@ -1,7 +1,7 @@
 /**
  * Measures speed and size, and compares them with other tools in the same run:
  *
- *   npm run bench [-- engine|services|follow|point-in-time|storage|disk|life|look|ageing|recovery|console|fleet|controller|memory] [options]
+ *   npm run bench [-- engine|services|follow|point-in-time|storage|disk|life|look|ageing|recovery|console|fleet|controller|memory|revert] [options]
  *
  * Absolute timings vary between runs, so rely on the ratios.
  */
@@ -22,7 +22,7 @@ const DEFAULT_BENCHES = [
   'ageing',
 ];
 // The other benchmarks run only when named, because they need a kube-apiserver, Chromium or root.
-const BENCHES = [...DEFAULT_BENCHES, 'recovery', 'console', 'fleet', 'controller', 'memory'];
+const BENCHES = [...DEFAULT_BENCHES, 'recovery', 'console', 'fleet', 'controller', 'memory', 'revert'];
 const [first, ...rest] = process.argv.slice(2);
 const selected = BENCHES.find((name) => name === first);
 const args = selected === undefined ? process.argv.slice(2) : rest;
