@@ -140,7 +140,7 @@ async function addHostVariablesIfNoStoreGiven(
   const unitFile = environment['ETCD_KLOSET_UNIT_ENV_FILE'] || undefined;
   if (options['store']?.required !== true || (isStoreSpecified && unitFile === undefined)) return environment;
   const hostVariables = await (
-    await import('./options/host-variables.ts')
+    await import('./host/host-variables.ts')
   ).loadHostVariables(environment, unitFile, warn);
   // Copy the variables to `process.env`, because the storage and HTTP libraries read their credentials and proxies from there.
   Object.assign(process.env, hostVariables);

@@ -26,7 +26,11 @@ import { ReadingsService } from '../store-index/readings.service.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { describeSchedule } from '../schedules/due-times.ts';
 import { resetScheduleState } from '../schedules/start-due-backups.ts';
-import { IndexRefreshService, retryAndListUnscannedStores, unscannedStoreError } from '../store-index/index-refresh.service.ts';
+import {
+  IndexRefreshService,
+  retryAndListUnscannedStores,
+  unscannedStoreError,
+} from '../store-index/index-refresh.service.ts';
 import { waitForAllWithTimeout } from '../store-index/wait-for-all.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findNewestClusterSnapshots } from '../store-index/store-state.ts';

@@ -13,7 +13,12 @@ import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { LATEST } from '../contract/common.ts';
 import type { FoundSnapshot } from '../contract/routes/snapshots.ts';
-import { findUnscannedHomeStore, retryAndListUnscannedStores, unscannedStoreError, IndexRefreshService } from '../store-index/index-refresh.service.ts';
+import {
+  findUnscannedHomeStore,
+  retryAndListUnscannedStores,
+  unscannedStoreError,
+  IndexRefreshService,
+} from '../store-index/index-refresh.service.ts';
 import { waitForAllWithTimeout } from '../store-index/wait-for-all.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type ClusterSnapshots, hasSnapshot, includesSorted } from '../store-index/store-state.ts';

@@ -1,7 +1,7 @@
 import { runSetup } from '@etcd-kloset/setup';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { retentionOptions, type setupOptions } from '../commands/setup.ts';
-import { findIgnoredSettings } from '../options/host-variables.ts';
+import { findIgnoredSettings } from '../host/host-variables.ts';
 import { toFlagName } from '../options/option.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { rememberCluster } from '../remembered/cluster-files.ts';

@@ -12,8 +12,8 @@ import {
   type Variables,
 } from '@etcd-kloset/hosts';
 import { allCommands } from '../commands/all-commands.ts';
-import { listEnvVariableNames } from './option.ts';
-import { type Environment } from './resolve-options.ts';
+import { listEnvVariableNames } from '../options/option.ts';
+import { type Environment } from '../options/resolve-options.ts';
 
 const PREFIX = 'ETCD_KLOSET_';
 const VARIABLES_WITHOUT_OPTION = ['ETCD_KLOSET_PASSWORD', 'ETCDCTL_PASSWORD', 'ETCDCTL_API'];
