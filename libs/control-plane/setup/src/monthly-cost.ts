@@ -1,8 +1,8 @@
 /* Estimates what an installation's requests cost on S3. `npm run bench -- ageing` measures these amounts. */
 import { DEFAULT_SETUP_POLICY } from '@etcd-kloset/kloset';
 
-/** In dollars a month: everything except the standby hosts and the segments, for snapshots of about 40 objects. */
-const FIXED_DOLLARS = 2.01;
+/** In dollars a month: everything except the standby hosts and the segments. */
+const FIXED_DOLLARS = 1.65;
 const DOLLARS_PER_STANDBY_HOST = 0.125;
 /** One segment a minute is uploaded, read by the monitors, merged, checked and deleted. */
 const DOLLARS_PER_SEGMENT_A_MINUTE = 0.3;
