@@ -9,7 +9,7 @@ import {
   confirmIncidents,
 } from '@etcd-kloset/kloset';
 import { type Boot, PlatformError, isOrderSignedAndUnexpired } from '@etcd-kloset/platform';
-import { pinSnapshot, planForget, reviewHistory, listAcceptableIncidentIds } from '@etcd-kloset/retention';
+import { pinSnapshot, reviewHistory, listAcceptableIncidentIds } from '@etcd-kloset/retention';
 
 /**
  * Executes a pin, unpin or accept order if the API has signed it. It is idempotent.

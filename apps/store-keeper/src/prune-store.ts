@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import {
   emitEvent,
-  lastRuns,
   type PruneRun,
   recordForgottenSnapshots,
   recordRun,

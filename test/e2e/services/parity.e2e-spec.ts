@@ -226,7 +226,8 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
     await site.system.redis.client.flushall();
     await site.run(['api']);
     await site.until('the alarm after the restart', async () => (await findProblem()) !== undefined);
-    expect(site.receivers.listTitles('slack')).not.toContain('[RESOLVED] No verified backup');
+    const titles = site.receivers.listTitles('slack').filter((title) => title.includes('No verified backup'));
+    expect(titles.filter((title) => title.includes('RESOLVED'))).toEqual([]);
 
     await site.call('DELETE', '/v1/clusters/edge');
     await site.until('the end of the alarm', async () => (await findProblem()) === undefined);

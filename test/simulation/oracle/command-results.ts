@@ -58,7 +58,7 @@ export async function expectPromisesKept(
 ): Promise<void> {
   const { promises, inventory } = world;
   const before = new StoreFacts(world, store);
-  let wasAlone = false;
+  let wasAlone = false as boolean;
   // A store with a wrong clock misjudges the age of its objects by up to this time.
   const windowMs = promises.windowMs - (world.hadWrongStoreClock ? MAX_STORE_CLOCK_ERROR_MS : 0);
   await expectWindowKept(

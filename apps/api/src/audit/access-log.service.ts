@@ -2,11 +2,10 @@ import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type AccessRecord, clusterByName, recordAccess } from '@etcd-kloset/kloset';
 import { annotateActiveSpan, BOOT, type Boot } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
-import { type FoundSnapshot } from '../contract/routes/snapshots.ts';
 import { REDIS, RedisMonitor, withRedisTimeout } from '../redis/redis-monitor.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { type UsedBackup } from './request-access.ts';
+import { type UsedBackup } from '../request-access.ts';
 
 const SESSION_MS = 15 * 60_000;
 

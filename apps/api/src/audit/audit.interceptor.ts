@@ -10,7 +10,7 @@ import { type Request, type Response } from 'express';
 import { type Observable } from 'rxjs';
 import { getRequestContext, getRoute } from '../http/operation.ts';
 import { AccessLogService } from './access-log.service.ts';
-import { currentAccess, type RequestAccess } from './request-access.ts';
+import { currentAccess, type RequestAccess } from '../request-access.ts';
 
 /** The answer to a change waits this long for its entry. The answer to a read waits until the entry is stored or has failed. */
 const CHANGE_WAIT_MS = 3000;

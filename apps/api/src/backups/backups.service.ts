@@ -1,6 +1,6 @@
 import { type RedisHandle, isFinished, requestCancel } from '@etcd-kloset/jobs/internal';
-import { clusterByName, buildNewClusterIncidentId } from '@etcd-kloset/kloset';
-import { BOOT, type Boot, type Principal, type RegisteredCluster } from '@etcd-kloset/platform';
+import { buildNewClusterIncidentId } from '@etcd-kloset/kloset';
+import { type Principal, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
@@ -25,7 +25,7 @@ import {
   describeJob,
 } from './job-view.ts';
 import { OrdersService } from '../orders/orders.service.ts';
-import { noteUsedBackup } from '../audit/request-access.ts';
+import { noteUsedBackup } from '../request-access.ts';
 
 /** Requests, lists, cancels and retries backup jobs on behalf of a caller. */
 @Injectable()

@@ -15,7 +15,7 @@ import { type JobView } from '../contract/routes/backups.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { type IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
-import { findIndexedCluster, hasSnapshot, includesSorted } from '../store-index/store-state.ts';
+import { findIndexedCluster, hasSnapshot } from '../store-index/store-state.ts';
 import { ClusterBackupQueue, waitsForEarlierBackup } from './cluster-backup-queue.ts';
 import { toSnapshotView } from '../snapshots/snapshot-view.ts';
 

@@ -10,7 +10,7 @@ import {
 import { Inject, Injectable } from '@nestjs/common';
 import { InventoryService } from '../inventory/inventory.service.ts';
 import { redisUnavailableError, RedisMonitor, withRedisTimeout } from '../redis/redis-monitor.ts';
-import { noteUsedBackup } from '../audit/request-access.ts';
+import { noteUsedBackup } from '../request-access.ts';
 
 type Inventory = Pick<InventoryService, 'isRetired' | 'listDiscovered'>;
 

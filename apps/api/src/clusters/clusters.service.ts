@@ -39,7 +39,7 @@ import { findDefinitionWarnings } from './definition-warnings.ts';
 import { applyMergePatch } from './merge-patch.ts';
 import { ClusterEvidenceService } from '../problems/cluster-evidence.service.ts';
 import { AccessLogService } from '../audit/access-log.service.ts';
-import { noteAccess, noteUsedBackup } from '../audit/request-access.ts';
+import { noteAccess, noteUsedBackup } from '../request-access.ts';
 import { describeDefinitionChange } from './describe-change.ts';
 import { hash } from 'node:crypto';
 

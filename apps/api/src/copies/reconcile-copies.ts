@@ -1,11 +1,8 @@
 import {
   addCopy,
   type CopyJob,
-  emitEvent,
   emitOnce,
   type IsSettledCopy,
-  keys,
-  orRedisError,
   type RedisHandle,
 } from '@etcd-kloset/jobs/internal';
 import { type Boot } from '@etcd-kloset/platform';

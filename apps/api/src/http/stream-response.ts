@@ -1,5 +1,5 @@
 import { type Writable } from 'node:stream';
-import { currentAccess } from '../audit/request-access.ts';
+import { currentAccess } from '../request-access.ts';
 
 /** A client that reads nothing for this long is disconnected. */
 const IDLE_TIMEOUT_MS = 60_000;

@@ -26,8 +26,7 @@ import {
 } from '../snapshots/snapshot-finder.service.ts';
 import { decodeValue, type DecodedValue } from './decode-value.ts';
 import { type CachedView, restrictView, KeyViewCache } from './key-view-cache.ts';
-import { AccessLogService } from '../audit/access-log.service.ts';
-import { noteAccess } from '../audit/request-access.ts';
+import { noteAccess } from '../request-access.ts';
 
 export interface ViewQuery extends SnapshotScope {
   /** An id, or `latest`. */

@@ -1,7 +1,6 @@
 import { Module } from '@nestjs/common';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { InventoryService } from './inventory.service.ts';
-import { ReadingsService } from '../store-index/readings.service.ts';
 
 /** Which clusters the stores hold. */
 @Module({

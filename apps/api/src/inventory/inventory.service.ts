@@ -1,5 +1,4 @@
 import { isAbandoned, type Problem } from '@etcd-kloset/health';
-import { clusterById, readClusterDefinition } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, PlatformError, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { StoreIndexService } from '../store-index/store-index.service.ts';

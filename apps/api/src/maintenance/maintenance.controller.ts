@@ -12,7 +12,7 @@ import {
 import { acceptedResponse, type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import { MaintenanceService } from './maintenance.service.ts';
 import { DrillsService } from './drills.service.ts';
-import { noteAccess } from '../audit/request-access.ts';
+import { noteAccess } from '../request-access.ts';
 
 @Controller()
 export class MaintenanceController {

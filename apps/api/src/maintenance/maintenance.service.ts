@@ -23,7 +23,7 @@ import { Queues, requireQueue } from '../queues/queues.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
-import { noteUsedBackup } from '../audit/request-access.ts';
+import { noteUsedBackup } from '../request-access.ts';
 
 /** Queues prunes, checks and drills, and reports their status. */
 @Injectable()

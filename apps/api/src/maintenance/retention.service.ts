@@ -1,11 +1,3 @@
-import { randomUUID } from 'node:crypto';
-import {
-  JOB_NAMES,
-  type OrderKind,
-  failureToError,
-  orRedisError,
-  parseJobFailure,
-} from '@etcd-kloset/jobs/internal';
 import { clusterByName } from '@etcd-kloset/kloset';
 import {
   BOOT,
@@ -13,9 +5,7 @@ import {
   type Principal,
   type RegisteredCluster,
   planRetention,
-  signMaintenanceOrder,
 } from '@etcd-kloset/platform';
-import { pollUntil } from '@etcd-kloset/timing';
 import { planForget } from '@etcd-kloset/retention';
 import { Inject, Injectable } from '@nestjs/common';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
@@ -24,7 +14,6 @@ import type * as routes from '../contract/routes/retention.ts';
 import { type OrderView, type RetentionPage } from '../contract/routes/retention.ts';
 import { type PageRequest, paginate } from '../http/pagination.ts';
 import { Queues, requireQueue } from '../queues/queues.ts';
-import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { SnapshotFinderService, type SnapshotScope } from '../snapshots/snapshot-finder.service.ts';
 import { toKeepSettings } from '@etcd-kloset/kloset/policy-settings';
 import { OrdersService } from '../orders/orders.service.ts';

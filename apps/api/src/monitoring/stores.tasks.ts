@@ -1,11 +1,8 @@
-import { type EventData } from '@etcd-kloset/jobs/internal';
 import { type Boot, type Rounds, startBackgroundLoop } from '@etcd-kloset/platform';
 import { MINUTE_MS, unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
-import { createIsReplicaCheck } from '../copies/copy-state.ts';
 import { EventHubService } from '../events/event-hub.service.ts';
-import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';

@@ -21,8 +21,10 @@ export async function updateMeasures(
   if (!isMeasurementDue(storeIndex.get(name)!)) return;
   // The first measurement is always made, because the lifecycle rules may have been corrected before a restart.
   const shared = storeIndex.get(name)!.measures && (await loadMeasures(redis, name));
-  if (shared !== undefined && !isMeasurementDue({ ...storeIndex.get(name)!, measures: shared }))
-    return storeIndex.setMeasures(name, shared);
+  if (shared !== undefined && !isMeasurementDue({ ...storeIndex.get(name)!, measures: shared })) {
+    storeIndex.setMeasures(name, shared);
+    return;
+  }
   const measures = await measureStore(
     await stores.open(name, 'read'),
     countSnapshots(storeIndex.get(name)!.clustersByFolder),

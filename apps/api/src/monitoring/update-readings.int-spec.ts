@@ -5,7 +5,6 @@ import { type Boot, buildConfigurationFromObject, type RegisteredCluster } from 
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { ReadingsService } from '../store-index/readings.service.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
-import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { updateReadings } from './update-readings.ts';
 
 const NEVER = new AbortController().signal;

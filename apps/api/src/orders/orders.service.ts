@@ -12,21 +12,13 @@ import {
   type Boot,
   type Principal,
   type RegisteredCluster,
-  planRetention,
   signMaintenanceOrder,
 } from '@etcd-kloset/platform';
 import { pollUntil } from '@etcd-kloset/timing';
-import { planForget } from '@etcd-kloset/retention';
 import { Inject, Injectable } from '@nestjs/common';
-import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
-import { type InputOf } from '../contract/route.ts';
-import type * as routes from '../contract/routes/retention.ts';
-import { type OrderView, type RetentionPage } from '../contract/routes/retention.ts';
-import { type PageRequest, paginate } from '../http/pagination.ts';
+import { type OrderView } from '../contract/routes/retention.ts';
 import { Queues, requireQueue } from '../queues/queues.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
-import { SnapshotFinderService, type SnapshotScope } from '../snapshots/snapshot-finder.service.ts';
-import { toKeepSettings } from '@etcd-kloset/kloset/policy-settings';
 
 /** Sends signed orders to pin, unpin or accept snapshots to the maintenance worker. */
 @Injectable()

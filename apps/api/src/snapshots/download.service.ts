@@ -26,8 +26,7 @@ import { createKeyCountCache, paginateKeyCounts } from './key-counts.ts';
 import { ReadLimitsService } from './read-limits.service.ts';
 import { RestorePointsService } from './restore-points.service.ts';
 import { SnapshotFinderService, requireThawed } from './snapshot-finder.service.ts';
-import { AccessLogService } from '../audit/access-log.service.ts';
-import { noteAccess } from '../audit/request-access.ts';
+import { noteAccess } from '../request-access.ts';
 
 /** Operations that decrypt a whole snapshot: downloading it and counting its keys. */
 @Injectable()

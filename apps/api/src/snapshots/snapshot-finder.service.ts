@@ -22,7 +22,7 @@ import {
 import { waitForAllWithTimeout } from '../store-index/wait-for-all.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type ClusterSnapshots, hasSnapshot, includesSorted } from '../store-index/store-state.ts';
-import { noteUsedBackup } from '../audit/request-access.ts';
+import { noteUsedBackup } from '../request-access.ts';
 
 /** Limits the search for a snapshot to one cluster or store. */
 export interface SnapshotScope {

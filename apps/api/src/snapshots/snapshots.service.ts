@@ -25,12 +25,7 @@ import {
   IndexRefreshService,
 } from '../store-index/index-refresh.service.ts';
 import { readSnapshotView, readSummaryFlaggingRotatedKey, toSnapshotView } from './snapshot-view.ts';
-import {
-  type ClusterSnapshots,
-  countBefore,
-  hasSnapshot,
-  includesSorted,
-} from '../store-index/store-state.ts';
+import { type ClusterSnapshots, countBefore, includesSorted } from '../store-index/store-state.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 
 type Query = InputOf<typeof route>['query'];

@@ -10,7 +10,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { LRUCache } from 'lru-cache';
 import { RedisMonitor, REDIS } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from './store-index.service.ts';
-import { findIndexedCluster, hasSnapshot, includesSorted, type StoreState } from './store-state.ts';
+import { findIndexedCluster, hasSnapshot, type StoreState } from './store-state.ts';
 import { ReadingsService } from './readings.service.ts';
 import { waitForAllWithTimeout } from './wait-for-all.ts';
 

@@ -1,4 +1,4 @@
-import { deserialize, serialize } from 'node:v8';
+import { serialize } from 'node:v8';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { type ClusterReading, toKeptSnapshot, updateReading } from '@etcd-kloset/health';
 import { toRedisError } from '@etcd-kloset/jobs/internal';

@@ -1,9 +1,7 @@
-import { hash } from 'node:crypto';
 import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import {
   connectRedis,
-  keys,
   recordArrival,
   type RedisHandle,
   reportChangedCluster,
@@ -13,9 +11,7 @@ import {
   buildConfigurationFromObject,
   createStorePool,
   type StoreOperation,
-  type StorePool,
 } from '@etcd-kloset/platform';
-import { type LifecycleRule } from '@etcd-kloset/storage';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { type MadeUpSnapshot, putRecords, STREAMED } from '../spec-support/put-records.ts';
@@ -23,7 +19,6 @@ import { makeTestStore, type TestStore } from '../spec-support/test-store.ts';
 import { IndexRefreshService } from './index-refresh.service.ts';
 import { StoreIndexService } from './store-index.service.ts';
 import {
-  type ClusterSnapshots,
   findNewestClusterSnapshots,
   hasSnapshot,
   type Newest,

@@ -1,6 +1,5 @@
 import { type HarmfulRule } from '@etcd-kloset/kloset';
 import { type LockTerms } from '@etcd-kloset/storage';
-import { type SnapshotView } from '../contract/routes/snapshots.ts';
 import { type StoreView } from '../contract/routes/stores.ts';
 import { type StoreMeasures } from './measure-store.ts';
 import { type KeptSnapshot, type KeptSnapshots } from '@etcd-kloset/health';

@@ -6,14 +6,13 @@ import {
   listClusterPrefixes,
   readCredentialFile,
 } from '@etcd-kloset/kloset';
-import { backsItselfUp, BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
+import { backsItselfUp, BOOT, type Boot, PlatformError } from '@etcd-kloset/platform';
 import { describeStore } from '@etcd-kloset/restore';
 import { withExplicitEndpoint } from '@etcd-kloset/storage';
 import { Inject, Injectable } from '@nestjs/common';
-import { AccessLogService } from '../audit/access-log.service.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type ClusterKeyView } from '../contract/routes/stores.ts';
-import { noteAccess, noteUsedBackup } from '../audit/request-access.ts';
+import { noteAccess, noteUsedBackup } from '../request-access.ts';
 import { ReadingsService } from '../store-index/readings.service.ts';
 
 const KEY_FILE = 'writer.key';

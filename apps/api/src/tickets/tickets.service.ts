@@ -12,8 +12,7 @@ import { type FoundSnapshot } from '../contract/routes/snapshots.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { DownloadService } from '../snapshots/download.service.ts';
 import { RestoreAccessService } from '../snapshots/restore-access.service.ts';
-import { AccessLogService } from '../audit/access-log.service.ts';
-import { noteAccess, noteUsedBackup } from '../audit/request-access.ts';
+import { noteAccess, noteUsedBackup } from '../request-access.ts';
 
 /** The one restore point that a ticket grants. */
 type TicketContent = {

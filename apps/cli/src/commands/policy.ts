@@ -1,4 +1,4 @@
-import { confirmationFlag, flagOption, valueOption } from '../options/option.ts';
+import { confirmationFlag, flagOption } from '../options/option.ts';
 import {
   cacheOptions,
   clusterOption,
@@ -7,9 +7,8 @@ import {
   routineDeletionOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { duration, parsePositiveDuration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
-import { forgetOptions, keepOptions } from './forget.ts';
+import { keepOptions } from './forget.ts';
 import { policyDurationOptions } from '../options/policy-options.ts';
 
 export const policyShowOptions = {

@@ -11,7 +11,6 @@ import {
 import { backupOptions, labelAndAttachOptions } from './backup.ts';
 import { defineCommand } from './command.ts';
 import { parseInterval } from './follow.ts';
-import { forgetOptions } from './forget.ts';
 import { agentOptions, recoverOptions } from './recover.ts';
 import { statusOptions } from './status.ts';
 import { keepPeriodOptions, limitOptions } from '../options/policy-options.ts';

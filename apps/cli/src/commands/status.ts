@@ -6,8 +6,8 @@ import {
   routineDeletionOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmationFlag, valueOption, withFormerName } from '../options/option.ts';
-import { duration, parseDeletionId } from '../options/value-parsers.ts';
+import { confirmationFlag, valueOption } from '../options/option.ts';
+import { parseDeletionId } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { limitOptions } from '../options/policy-options.ts';
 

@@ -88,11 +88,9 @@ async function fetchExpiredCountsByCluster(store: string, clusters: readonly str
   for (const cluster of clusters) {
     const params = { path: { cluster }, query: { store, limit: 1 } };
     try {
-      const {
-        goes: expiredCount,
-        stays: keptCount,
-        stopped: retentionStopCause,
-      } = await bodyOf(api.GET('/v1/clusters/{cluster}/retention', { params, signal }));
+      const { goes: expiredCount, stays: keptCount } = await bodyOf(
+        api.GET('/v1/clusters/{cluster}/retention', { params, signal }),
+      );
       if (expiredCount > 0)
         clustersWithExpiredSnapshots.push({ cluster, goes: expiredCount, stays: keptCount });
     } catch (error) {

@@ -1,14 +1,11 @@
 /* Tells lock extension which snapshots and segments are needed. */
 import {
   type DecideLocks,
-  DEFAULT_POLICY,
-  isBackdatedId,
   type ExtendedLocks,
   type ExtendOptions,
   lockNeededObjects,
   type LockOptions,
   type LockSurvey,
-  parseIdTime,
   SKEW_MS,
   type Store,
   surveyLocks,
@@ -16,7 +13,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { DAY_MS } from '@etcd-kloset/timing';
 import { withRecentPolicies } from './applied-policy.ts';
-import { findWindowBase, findWindowNeeds, findChangeLogStartByIds } from './base-snapshots.ts';
+import { findWindowBase, findChangeLogStartByIds } from './base-snapshots.ts';
 import { type History, toHistoryOfIds } from './history.ts';
 import { readClusterState, readNeeded, withChangeLog, withMassDeletions } from './read-history.ts';
 

@@ -14,7 +14,6 @@ import {
   type MasterBundle,
   newTimestampedId,
   type ProtectionPolicy,
-  type PruneOptions,
   putMarkerUnlessValidExists,
   readPolicy,
   recordPolicy,

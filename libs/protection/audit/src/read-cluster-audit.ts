@@ -1,13 +1,10 @@
 import {
-  ACCESS_ENTRY,
   type Cluster,
   describeRole,
-  formatPolicyChanges,
   getTaskResultType,
   type JournalEntry,
   listClusterObjects,
   listJournal,
-  listPolicyChanges,
   readBackupEvidence,
   readJournalEntries,
   readPolicy,
@@ -15,10 +12,7 @@ import {
   type TaskResult,
   JOURNAL_RETENTION_MS,
   readRetirementTime,
-  AGREEMENT_ENTRY,
-  CONFIRMATION_ENTRY,
 } from '@etcd-kloset/kloset';
-import { OVERRIDE_ENTRY } from '@etcd-kloset/retention';
 import { type ClusterAudit } from './audit-schema.ts';
 import { INCIDENT_ENTRY, joinIncidentEntries } from './incidents.ts';
 import { measureWithin, type Period, toTimestamp } from './periods.ts';

@@ -1,6 +1,5 @@
 /* A host's monitor must report what a complete reading reports. */
 import {
-  announceChange,
   changeLogObjectName,
   chunkName,
   type Cluster,
@@ -11,11 +10,9 @@ import {
   putDamageNote,
   putReport,
   putSegment,
-  readMonitoringRecord,
   recordPolicy,
   snapshotRecordName,
   type SnapshotSummary,
-  writeMonitoringRecord,
 } from '@etcd-kloset/kloset';
 import {
   createMemoryStorage,

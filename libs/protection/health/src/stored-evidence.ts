@@ -24,7 +24,6 @@ import {
   type ProtectionPolicy,
   readDamagedDigests,
   readMassDeletions,
-  readPolicy,
   readRetirementTime,
   readSummaryAndEpoch,
   readTaskResults,
@@ -35,14 +34,13 @@ import {
   type UnreadableSnapshot,
   withReadMemo,
 } from '@etcd-kloset/kloset';
-import { planForget, reviewHistory } from '@etcd-kloset/retention';
+import { reviewHistory } from '@etcd-kloset/retention';
 import { type BackupFailure, readBackupFailure } from './backup-failures.ts';
 import { type LockEvidence, readLockEvidence } from './expiring-locks.ts';
 import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
 import {
   type ClusterEvidence,
   countsTowardsRpo,
-  type Failure,
   type MassDeletionEvidence,
   type Readiness,
   toSnapshotEvidence,

@@ -1,12 +1,6 @@
 /* Decides when the services store the result of replication. */
-import {
-  DEFAULT_POLICY,
-  parseIdTime,
-  type RetentionRules,
-  type SnapshotSummary,
-  type TaskResult,
-} from '@etcd-kloset/kloset';
-import { chooseSnapshotsToKeep, isAwaited } from '@etcd-kloset/retention';
+import { DEFAULT_POLICY, parseIdTime, type TaskResult } from '@etcd-kloset/kloset';
+import { isAwaited } from '@etcd-kloset/retention';
 import { TASKS } from './task-table.ts';
 
 /** A due copy, with the error of its job if that has failed. */

@@ -337,7 +337,7 @@ export {
   isLossOfMostKeys,
   findKeyLosses,
   type KeyLoss,
-} from './snapshots/key-losses.ts';
+} from './change-log/key-losses.ts';
 export {
   isMissingOrCorrupt,
   applyReplacementsToMap,
@@ -579,9 +579,9 @@ export {
   readConfirmations,
   AGREEMENT_ENTRY,
   readRejectedSnapshotIds,
-} from './journal/confirmations.ts';
+} from './policy/confirmations.ts';
 export { type ReadSummary, withSummaryCache } from './snapshots/summary-cache.ts';
 export { applyPolicyLock, describeLongerLock, getPolicyLock } from './locks/policy-lock.ts';
 export { readCopyTimes, withCopyTimes } from './key-management/copy-times.ts';
-export { listDeletedClusters } from './cluster/deleted-clusters.ts';
+export { listDeletedClusters } from './journal/deleted-clusters.ts';
 export { isSameVersion } from './store/listing-mirror.ts';

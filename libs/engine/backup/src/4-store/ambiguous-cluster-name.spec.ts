@@ -9,7 +9,6 @@ import {
   confirmIncidents,
   buildNewClusterIncidentId,
   recordAccess,
-  clusterByName,
 } from '@etcd-kloset/kloset';
 import { openSnapshot } from '@etcd-kloset/restore';
 import {

@@ -3,9 +3,9 @@
  * matches, if its history continues that snapshot, or if it continues a recorded restore. Nothing else is inferred.
  */
 import { type RowOverlap, sharesClusterIdOrPeerUrl } from '@etcd-kloset/change-log';
-import { type Cluster, countLossOfMostKeys, listSnapshots, type SnapshotSummary } from '@etcd-kloset/kloset';
-import { type ExaminedKeys, hashKeyName } from './key-sample.ts';
-import { type CompareRows, hasNoUserData } from './row-overlap.ts';
+import { type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type ExaminedKeys } from './key-sample.ts';
+import { type CompareRows } from './row-overlap.ts';
 
 /** The properties of a new snapshot that are compared with earlier snapshots of the same name. */
 export interface Newcomer {

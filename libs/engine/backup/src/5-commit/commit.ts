@@ -1,6 +1,5 @@
 import {
   announceChange,
-  getIdHourPrefix,
   KlosetStoreError,
   waitForPrunesAndListObjects,
   getDeletionTimings,

@@ -3,14 +3,12 @@ import {
   checkStore,
   type Cluster,
   clusterByName,
-  getDeletionTimings,
   listClusterObjects,
   type PrunedCluster,
   snapshotRecordName,
   withMarkersBufferedIfFull,
 } from '@etcd-kloset/kloset';
 import {
-  DELETE_CONCURRENCY,
   deletionListName,
   findLastFlagDeletionTime,
   FLAG_BASELINE,
@@ -27,7 +25,7 @@ import {
   writeMissingIdleFlags,
 } from '@etcd-kloset/kloset/testing';
 import { prune } from '../prune.ts';
-import { forgetSnapshot, pinSnapshot } from '../pin-or-forget-one.ts';
+import { forgetSnapshot } from '../pin-or-forget-one.ts';
 
 let test: TestStore;
 let cluster: Cluster;

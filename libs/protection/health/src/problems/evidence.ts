@@ -1,6 +1,5 @@
 import { type DatabaseUsage, isIntactDecodedImport, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type Hold } from '@etcd-kloset/retention';
-import { type Incident } from './link-causes.ts';
 import { type HostFilesProblem } from './host-files.ts';
 import { type ProblemCode } from './problem-kinds.ts';
 import { type Problem } from './problem.ts';

@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/kloset';
 import * as z from 'zod';
 import { type Labels } from '../auth/authorize.ts';
-import { labelsSchema, storedDefinitionSchema } from '../config/definition-schema.ts';
+import { labelsSchema } from '../config/definition-schema.ts';
 import { isCanonicalRelativePath } from '../config/file-paths.ts';
 import { type Author } from './registry-types.ts';
 import { type DefinitionKeys } from './definition-signing-keys.ts';

@@ -5,7 +5,6 @@ import {
   type Cluster,
   clusterById,
   clusterByName,
-  listClusterIds,
   KlosetStoreError,
   readClusterDefinition,
   listAccessibleClusterIds,

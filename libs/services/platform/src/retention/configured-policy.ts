@@ -3,7 +3,6 @@ import {
   type Cluster,
   DEFAULT_POLICY,
   formatPolicyChanges,
-  getDeletionPolicy,
   listJournalForPolicy,
   mergeRulesKeepingMost,
   type ProtectionPolicy,

@@ -1,5 +1,4 @@
 import {
-  emitEvent,
   toJobFailure,
   formatFailure,
   type JobFailure,

@@ -4,7 +4,7 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { isRetractionId } from '../format/change-log-names.ts';
 import { changeLogObjectName, isMergedObjectId, parseIdTime } from '../format/object-names.ts';
-import { arrivedAfterEpochEnd, isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
+import { isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
 import { readThroughMemo } from '../store/read-memo.ts';
 import { digestIndexEntry, decodeIndexEntry, type HeaderIndex, toIndexEntry } from './header-index.ts';
 import { type ListedSegment } from './list-change-log.ts';

@@ -11,7 +11,7 @@ import { type KeyRing } from '../keys/key-ring.ts';
 import { decodeHeader, encodeHeader, FORMAT_VERSION, HEADER_BYTES } from '../objects/header.ts';
 import { compressWithSizePrefix, decompressWithSizePrefix } from '../objects/metadata-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { arrivedAfterEpochEnd, isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
+import { isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
 
 /**
  * A week of segments is ten thousand objects, so a prune merges the segments of each hour into one object.

@@ -3,7 +3,7 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { TRAILER_BYTES, verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { changeLogObjectName, isMergedObjectId, segmentHeadersCacheName } from '../format/object-names.ts';
-import { arrivedAfterEpochEnd, isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
+import { isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
 import { decodeHeader } from '../objects/header.ts';
 import { readObject } from '../store/read-object.ts';
 import { findHeadersEnd, verifyAndListSegmentsUnlessRevoked } from './joined-segments.ts';

@@ -12,7 +12,7 @@ import { verifyAndStripChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.
 import { decodeHeader, HEADER_BYTES, type Magic } from '../objects/header.ts';
 import { CHUNK_PREFIX_BYTES } from '../objects/chunk-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { arrivedAfterEpochEnd, isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
+import { isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
 import { findHeaderEnd, SEGMENT_BYTES } from './segment.ts';
 import { findHeadersEnd, listUnverifiedMergedSegments } from './joined-segments.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';

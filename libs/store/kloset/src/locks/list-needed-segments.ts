@@ -4,7 +4,6 @@ import { DAY_MS, mapConcurrently } from '@etcd-kloset/timing';
 import { listRecentSegmentSeries, listRecentSegmentsWithoutRollUp } from '../change-log/list-change-log.ts';
 import { readHeadersOfObject } from '../change-log/object-headers.ts';
 import { SKEW_MS } from '../change-log/segment-header-summaries.ts';
-import { readSummary } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { SERIES_MS } from '../format/change-log-names.ts';
 import {
@@ -13,7 +12,6 @@ import {
   formatIdTime,
   getIdHourPrefix,
   getSegmentId,
-  isBackdatedId,
   isMergedObjectId,
   parseIdTime,
   parseObjectName,

@@ -8,9 +8,7 @@ import {
 import { clusterPrefix, journalPrefix, parseObjectName } from '../format/object-names.ts';
 import { type JournalObject, toJournalObject } from '../journal/journal.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { readSnapshotDecisions } from '../markers/snapshot-decisions.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
-import { DEFAULT_POLICY, type ProtectionPolicy } from '../policy/protection-policy.ts';
 import { type Store } from '../store/store.ts';
 import { listVersionedObjects, type VersionedObject } from './stored-versions.ts';
 import { tolerateDeniedJournal } from '../journal/prune-fence.ts';

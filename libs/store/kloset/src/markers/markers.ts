@@ -9,7 +9,7 @@ import { verifySignedObject, parseSignedObject, signObject } from '../objects/si
 import { decryptMetadata, encryptMetadata } from '../crypto/encrypt-metadata.ts';
 import { type ObjectContext } from '../crypto/object-context.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { arrivedAfterEpochEnd, usedRetiredKey } from '../keys/late-writes-with-retired-keys.ts';
+import { usedRetiredKey } from '../keys/late-writes-with-retired-keys.ts';
 import { putObject, readObject } from '../store/read-object.ts';
 import { replaceObject } from '../store/replace-object.ts';
 import { announceChange } from '../journal/change-notices.ts';

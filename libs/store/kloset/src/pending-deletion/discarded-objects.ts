@@ -11,7 +11,7 @@ import {
   listJournal,
   readJournalEntries,
 } from '../journal/journal.ts';
-import { arrivedAfterEpochEnd, usedRetiredKey } from '../keys/late-writes-with-retired-keys.ts';
+import { usedRetiredKey } from '../keys/late-writes-with-retired-keys.ts';
 import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
 
 const schema = z.object({ objects: z.array(z.string()) });

@@ -6,7 +6,7 @@ import {
   type RetentionRules,
 } from './policy-settings.ts';
 import { formatRetentionRules, mergeRulesKeepingMost } from './retention-rules.ts';
-import { DEFAULT_MAX_KEEP_FOR_MS, type ProtectionPolicy } from './protection-policy.ts';
+import { type ProtectionPolicy } from './protection-policy.ts';
 import { formatCountWithNoun } from '@etcd-kloset/errors';
 
 type SettingName = keyof ProtectionPolicy;

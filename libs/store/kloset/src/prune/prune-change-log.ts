@@ -21,8 +21,6 @@ import { deleteRolledUpSegments } from './delete-rolled-up-segments.ts';
 import { isJoinedObjectIntact, joinOldSegments, SETTLED_MS } from './join-segments.ts';
 import { type ObjectDeleter } from './object-deleter.ts';
 import { MAX_RENEWAL_MS } from '../locks/lock-schedule.ts';
-import { computeFirstLockEnd } from '@etcd-kloset/storage';
-import { DEFAULT_POLICY } from '../policy/protection-policy.ts';
 import { type NeededChangeLog, type PruneDecision } from './prune-decision.ts';
 import { LOCK_MARGIN_MS } from '@etcd-kloset/storage';
 

@@ -1,8 +1,6 @@
 import { isStorageError } from '@etcd-kloset/storage';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { readDamagedDigests } from '../damage/damage-notes.ts';
-import { isSnapshotDamaged } from '../snapshots/missing-objects.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { listDeletionListTimes } from '../pending-deletion/deletion-lists.ts';
 import { writeMissingIdleFlags } from '../pending-deletion/idle-flags.ts';

@@ -7,10 +7,6 @@ import { applyReplacementsToNeededObjects, type Replacements } from '../damage/r
 import { isStoreFull } from '../markers/deferred-markers.ts';
 import { DeletionLists, putDeletionList } from '../pending-deletion/deletion-lists.ts';
 import { type Amount, ObjectDeleter, type DeferredDeletions } from './object-deleter.ts';
-import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
-import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
-import { type ProtectionPolicy } from '../policy/protection-policy.ts';
-import { type StoredPolicy } from '../policy/read-policy.ts';
 import { type DecidePrune } from './prune-decision.ts';
 
 export interface PrunedCluster {

@@ -6,11 +6,7 @@ import { isStoreTooFullForChunk } from './full-store.ts';
 import { pruneCluster } from './prune-cluster.ts';
 import { type PrunedCluster } from './prune-run.ts';
 import { type Store } from '../store/store.ts';
-import { type MassDeletionPolicy } from '../change-log/mass-deletions.ts';
-import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 import { deleteStoreProbes } from './delete-leftovers.ts';
-import { type ProtectionPolicy } from '../policy/protection-policy.ts';
-import { type StoredPolicy } from '../policy/read-policy.ts';
 import { type DecidePrune } from './prune-decision.ts';
 
 export interface PruneOptions {

@@ -12,7 +12,7 @@ import {
   getSegmentId,
   parseIdTime,
 } from '../format/object-names.ts';
-import { arrivedAfterEpochEnd, isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
+import { isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
 import { decodeHeader } from '../objects/header.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { putObject } from '../store/read-object.ts';

@@ -8,7 +8,6 @@ import {
 } from '../format/object-names.ts';
 import { listJournal } from '../journal/journal.ts';
 import { openStore } from '../open/open-store.ts';
-import { withReadMemo } from '../readers/reader-handles.ts';
 import { createMemoryStorage, type MemoryStorage } from '../testing/memory-storage.ts';
 import { newStore } from '../testing/new-store.ts';
 import { findTampering, recordTampering, sampleForTampering } from './watch-for-tampering.ts';

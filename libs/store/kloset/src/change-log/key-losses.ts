@@ -2,12 +2,8 @@
  * Finds the snapshots that have lost most keys of the snapshot before. It needs only summaries, so it works without a follower.
  * The list of problems, retention and the warning of a backup all use this rule.
  */
-import { isExtraBaseSnapshot } from '../change-log/replay-limit.ts';
-import {
-  isIgnoredFolder,
-  isIgnoredNamespace,
-  type RoutineDeletions,
-} from '../change-log/routine-deletions.ts';
+import { isExtraBaseSnapshot } from './replay-limit.ts';
+import { isIgnoredFolder, isIgnoredNamespace, type RoutineDeletions } from './routine-deletions.ts';
 import { type KeyCensus } from '../format/key-census.ts';
 import { parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';

@@ -13,9 +13,9 @@ import {
   type JournalEntryType,
   type JournalObject,
   readJournalEntries,
-} from './journal.ts';
-import { ensurePruneFence } from './prune-fence.ts';
-import { listJournalForPolicy } from '../policy/read-policy.ts';
+} from '../journal/journal.ts';
+import { ensurePruneFence } from '../journal/prune-fence.ts';
+import { listJournalForPolicy } from './read-policy.ts';
 
 const confirmationSchema = z.object({
   incidents: z.array(z.string()),

@@ -1,11 +1,11 @@
 /* Only a retirement removes a cluster. If its folder was deleted, its journal still shows that it existed. */
 import * as z from 'zod';
 import { ignoreObjectError } from '../errors.ts';
-import { listJournal, readJournalEntries } from '../journal/journal.ts';
+import { listJournal, readJournalEntries } from './journal.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type Store } from '../store/store.ts';
-import { listClusterIds, type NamedCluster, readClusterDefinition } from './cluster-config.ts';
-import { type Cluster, clusterById } from './cluster-folder.ts';
+import { listClusterIds, type NamedCluster, readClusterDefinition } from '../cluster/cluster-config.ts';
+import { type Cluster, clusterById } from '../cluster/cluster-folder.ts';
 import { JOURNALS_PREFIX } from '../format/object-names.ts';
 
 /** Lists the clusters that have a journal, but no folder. It omits those whose names are lost. @throws StorageError */
