@@ -173,7 +173,7 @@ async function restartEtcd(etcd: EtcdModel, downSeconds: number, operation: Oper
 }
 
 /** Restores one of the stored snapshots, as `recover` does. */
-export async function recover(
+async function recover(
   world: World,
   { fromNewest, hasNewId, hasBump }: OperatorEventOf<'recover'>,
 ): Promise<void> {

@@ -202,7 +202,7 @@ async function listKeptSnapshots({ stores: { primary } }: World): Promise<string
   return snapshots.filter((id) => !markers.forgotten.includes(id));
 }
 
-export function copyWithSameKeys(world: World): Promise<void> {
+function copyWithSameKeys(world: World): Promise<void> {
   const { primary, copy } = world.stores;
   const { id: cluster } = primary.cluster();
   return expectCopied(world, copy, async (warn) => {

@@ -16,7 +16,7 @@ export interface AnswerShape {
 }
 
 /** An entry that a successful request adds to the audit trail of each cluster that it has used. */
-export interface AuditEntry {
+interface AuditEntry {
   readonly action: AccessRecord['action'];
   /** A handler can replace it with `noteAccess`. */
   readonly detail: string;

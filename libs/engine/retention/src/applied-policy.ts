@@ -14,7 +14,7 @@ import { type RetentionPolicy } from './history.ts';
 export const KEEP_ALL: RetentionRules = { last: -1 };
 
 /** Scheduled maintenance deletes under a weaker policy only after this time, so that a mistake can be corrected. */
-export const POLICY_GRACE_MS = 48 * 3_600_000;
+const POLICY_GRACE_MS = 48 * 3_600_000;
 
 /**
  * A policy without rules promises every snapshot if the owner signed it, or if its rules were removed. Otherwise it leaves

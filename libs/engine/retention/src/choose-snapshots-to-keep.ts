@@ -24,7 +24,7 @@ const MAX_DELAY_MS = 25 * HOUR_MS;
 const BURST_MS = 5 * 60_000;
 
 /** A requested backup or an extra base snapshot fills a period without another snapshot, but displaces none. */
-export function isUnscheduled({ summary }: HistorySnapshot): boolean {
+function isUnscheduled({ summary }: HistorySnapshot): boolean {
   return summary !== undefined && (summary.keepForMs !== undefined || isExtraBaseSnapshot(summary));
 }
 

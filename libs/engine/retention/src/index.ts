@@ -20,7 +20,6 @@ export {
 export { formatPolicyPreview, type PolicyPreview, previewPolicy } from './preview-policy.ts';
 export { prune } from './prune.ts';
 export {
-  findAnomaly,
   type HistoryReview,
   type RetentionAnomaly,
   reviewHistory,
@@ -29,5 +28,4 @@ export {
 export { applySettlement, planSettlement, type Settlement } from './settle-violations.ts';
 export { KEY_NAMES, VIOLATION_ADVICE } from './violations.ts';
 export { OVERRIDE_ENTRY } from './overrides.ts';
-export { chooseSnapshotsToKeep } from './choose-snapshots-to-keep.ts';
 export { findChangeLogStartByIds } from './base-snapshots.ts';

@@ -281,7 +281,7 @@ export {
   selectSnapshotsForHostFiles,
 } from './snapshots/host-files.ts';
 export { cacheKeyList, readCachedKeyList, readChunkIndexSection } from './snapshots/key-list-cache.ts';
-export { type DatedSnapshot, sortByCreation, chooseLatestSnapshot } from './snapshots/latest.ts';
+export { sortByCreation, chooseLatestSnapshot } from './snapshots/latest.ts';
 export { countDeletedNewerBackups } from './readers/deleted-backups.ts';
 export { type Loss, describeLoss, readIncompleteMarker } from './damage/snapshot-losses.ts';
 export {
@@ -507,7 +507,6 @@ export {
   readMassDeletions,
 } from './change-log/mass-deletions.ts';
 export { collectActivityCounts } from './change-log/activity-counts.ts';
-export { areNested } from './change-log/folder-losses.ts';
 export { encodeKeyGroups, getKeyFolder, mergeFolders, type KeyGroup } from './change-log/key-groups.ts';
 export {
   hasFolders,

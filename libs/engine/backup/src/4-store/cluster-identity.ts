@@ -66,7 +66,7 @@ export function mayContinueUnreadable(newcomer: Newcomer, earlier: SnapshotSumma
 }
 
 /** An imported file does not say which etcd wrote it. */
-export function isKnownToBeOtherEtcd(newcomer: Newcomer, earlier: SnapshotSummary): boolean {
+function isKnownToBeOtherEtcd(newcomer: Newcomer, earlier: SnapshotSummary): boolean {
   return (
     newcomer.etcd.clusterId !== undefined &&
     earlier.etcd.clusterId !== undefined &&

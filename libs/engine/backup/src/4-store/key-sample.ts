@@ -95,7 +95,7 @@ export function examineKeySample(
   };
 }
 
-export function hashKeyName(hashKey: string, key: Buffer): string {
+function hashKeyName(hashKey: string, key: Buffer): string {
   return hashForCensus(hashKey, key.toString('hex'));
 }
 

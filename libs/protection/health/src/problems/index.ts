@@ -1,5 +1,4 @@
 export { buildRevokedKeyFinding } from './backup-findings.ts';
-export { MASS_DELETION_OPEN_MS } from './cluster-findings.ts';
 export * from './evidence.ts';
 export {
   assessHealth,

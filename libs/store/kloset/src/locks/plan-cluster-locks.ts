@@ -25,7 +25,7 @@ export interface ClusterLockPlan extends Pick<Cluster, 'store' | 'id'> {
 }
 
 /** Lock extension only finds the objects of what its caller wants to keep. */
-export interface LockDecision {
+interface LockDecision {
   /** The snapshots whose locks may expire. */
   readonly releasedIds: ReadonlySet<string>;
   /** The earliest time in the id of a needed segment. */

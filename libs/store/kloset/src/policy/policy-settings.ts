@@ -153,7 +153,7 @@ export const DURATION_ROWS = Object.entries(DURATION_SETTINGS) as readonly (read
   DurationName,
   DurationSetting,
 ])[];
-export const LIMIT_NAMES = DURATION_ROWS.flatMap(([name, { statusHelp }]) =>
+const LIMIT_NAMES = DURATION_ROWS.flatMap(([name, { statusHelp }]) =>
   statusHelp === undefined ? [] : (name as LimitName),
 );
 

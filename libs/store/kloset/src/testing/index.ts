@@ -18,7 +18,7 @@ export { forgeCheckpoint } from './forge-checkpoint.ts';
 export { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 export { putChunk, putSnapshot, type SnapshotParts } from '../check/testing/put-snapshot.ts';
 export { makeTestStore, type TestStore } from '../check/testing/test-store.ts';
-export { SPACE_PROBE, deletionListName, pruneFenceName } from '../format/object-names.ts';
+export { SPACE_PROBE, deletionListName } from '../format/object-names.ts';
 export { DECISION_ENTRY } from '../markers/snapshot-decisions.ts';
 export { discardObjects } from '../pending-deletion/discarded-objects.ts';
 export { captureErrorCode } from '../spec-support/malformed-bytes.ts';
@@ -31,6 +31,5 @@ export {
   writeMissingIdleFlags,
 } from '../pending-deletion/idle-flags.ts';
 export { putDeletionList } from '../pending-deletion/deletion-lists.ts';
-export { DELETE_CONCURRENCY } from '../prune/prune-run.ts';
 export { RECENT_FOLDER } from '../format/change-log-names.ts';
 export { damageObject, flipBit } from '../check/testing/damage.ts';
