@@ -145,7 +145,7 @@ await describeWith(tools, 'the incident routes', ([program]) => {
 
   it('list the bursts of changes with their commands, within the key prefixes of the caller', async () => {
     const list = async (key: CallOptions['key']) =>
-      (await call(system.api, 'listBursts', 200, { key, params })).body.items;
+      (await call(system.api, 'searchBursts', 200, { key, params })).body.items;
     const [change, deletion] = await list('reader');
     expect(change!.changes[0]).toEqual({
       object: 'configmaps shop/prices',
@@ -164,7 +164,7 @@ await describeWith(tools, 'the incident routes', ([program]) => {
 
   it('show a limited API key nothing outside its key prefixes and its clusters', async () => {
     expect(await searchKeys({}, 'shop-reader')).toEqual([PRICES]);
-    for (const operation of ['readTimeline', 'resolveRestorePoint', 'searchDeleted', 'listBursts'] as const)
+    for (const operation of ['readTimeline', 'resolveRestorePoint', 'searchDeleted', 'searchBursts'] as const)
       await call(system.api, operation, 404, { key: 'red-reader', params });
   });
 

@@ -352,7 +352,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     const ended = await program.run(['write-back', before, 'deployment/web', ...to]);
     expect(ended).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/a key "deployment\/web", [^]*`etcd-kloset get --manifest`/) as string,
+      stderr: expect.stringMatching(/a key "deployment\/web", [^]*`etcd-kloset revert`/) as string,
     });
   });
 });

@@ -45,12 +45,12 @@ export class IncidentsController {
   }
 
   /** The response is sent directly, for the same reason. */
-  @Operation(routes.listBursts)
-  async listBursts(
-    @Input() { params, query }: InputOf<typeof routes.listBursts>,
+  @Operation(routes.searchBursts)
+  async searchBursts(
+    @Input() { params, query }: InputOf<typeof routes.searchBursts>,
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    response.status(200).json(await this.incidents.listBursts(caller, params.cluster, query));
+    response.status(200).json(await this.incidents.searchBursts(caller, params.cluster, query));
   }
 }

@@ -82,10 +82,10 @@ export class IncidentsService {
     return { ...preview, cluster, store, snapshot, time: time.toISOString(), warnings: [...warnings] };
   }
 
-  async listBursts(
+  async searchBursts(
     caller: Principal,
     name: string,
-    query: InputOf<typeof routes.listBursts>['query'],
+    query: InputOf<typeof routes.searchBursts>['query'],
   ): Promise<routes.BurstsView> {
     const { cluster, store } = await this.finder.find(caller, LATEST, { cluster: name, store: query.store });
     const catalog = await this.restorePoints.readCatalog({ cluster, store });

@@ -9,15 +9,15 @@ import { NavTabs } from '../ui/nav-tabs.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { QueryResult, Loading, NotFound } from '../ui/query-result.tsx';
+import BurstsView from '../deleted/bursts-view.tsx';
+import DeletedView from '../deleted/deleted-view.tsx';
+import DrillsTab from '../jobs/drills-tab.tsx';
 import { ClusterActions } from './cluster-actions.tsx';
 import { ClusterOverview } from './cluster-overview.tsx';
 import { clusterQuery } from './cluster-queries.ts';
 import { type Probe, ConnectionTestResult } from './members-table.tsx';
 
 const RestoreView = lazy(() => import('./restore-view.tsx'));
-const DeletedView = lazy(() => import('../deleted/deleted-view.tsx'));
-const BurstsView = lazy(() => import('../deleted/bursts-view.tsx'));
-const DrillsTab = lazy(() => import('../jobs/drills-tab.tsx'));
 const SettingsTab = lazy(() => import('../cluster-form/settings-tab.tsx'));
 
 const TABS = [

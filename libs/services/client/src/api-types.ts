@@ -239,7 +239,7 @@ export interface paths {
      *
      *     Needs the role `reader`.
      */
-    get: operations['listBursts'];
+    get: operations['searchBursts'];
     put?: never;
     post?: never;
     delete?: never;
@@ -8739,7 +8739,7 @@ export interface operations {
       };
     };
   };
-  listBursts: {
+  searchBursts: {
     parameters: {
       query?: {
         /** @description The start of the period. Default: an hour before the newest stored write. */

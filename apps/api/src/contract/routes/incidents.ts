@@ -330,7 +330,7 @@ const burstsSchema = z
   .meta({ id: 'Bursts' });
 export type BurstsView = z.infer<typeof burstsSchema>;
 
-export const listBursts = defineRoute({
+export const searchBursts = defineRoute({
   method: 'get',
   path: '/v1/clusters/{cluster}/bursts',
   tag,

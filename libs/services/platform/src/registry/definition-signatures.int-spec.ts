@@ -53,23 +53,20 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
     await storage.close();
   }
 
-  it('stores a fallback for older releases that connects to the given endpoints only', async () => {
+  it('reads a definition that release 0.4 has stored beside a fallback for older releases', async () => {
+    const saveAndReadEnvelope = async (definition: ReturnType<typeof sampleDefinition>): Promise<object> => {
+      await place.newRegistry().save(definition);
+      return (await createRegistryCache(place.redis).listEntries([])).entries[0]!.sealed as object;
+    };
     const limited = sampleDefinition('prod', { allowedEndpoints: ['*.example.net'] });
-    await place.newRegistry().save(limited);
+    const full = await saveAndReadEnvelope(limited);
+    const fallback = await saveAndReadEnvelope(sampleDefinition('prod', { onlyEndpoints: true }));
+    await writeWith(createCredentialRing(issueWriterCredential(place.main.bundle)), 'prod', {
+      definition: { ...fallback, full },
+    });
     expect(await place.newRegistry().getFromStore('prod')).toMatchObject({
       ...limited,
       onlyEndpoints: false,
-    });
-    // Older releases do not read `full`.
-    const [entry] = (await createRegistryCache(place.redis).listEntries([])).entries;
-    const { full: _, ...outer } = entry!.sealed as { full: unknown };
-    await writeWith(createCredentialRing(issueWriterCredential(place.main.bundle)), 'prod', {
-      definition: outer,
-    });
-    expect(await place.newRegistry().getFromStore('prod')).toMatchObject({
-      endpoints: [ENDPOINT],
-      onlyEndpoints: true,
-      allowedEndpoints: undefined,
     });
   });
 

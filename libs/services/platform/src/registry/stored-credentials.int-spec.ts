@@ -148,7 +148,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
   it('do not decrypt under a definition that was written with other endpoints directly to the store', async () => {
     const cluster = await openCluster();
     const stored = (await readClusterDefinition(cluster))!.definition as DefinitionEnvelope;
-    const moved = { ...(JSON.parse(stored.full!.text) as object), endpoints: ['other.example.net:2379'] };
+    const moved = { ...(JSON.parse(stored.text) as object), endpoints: ['other.example.net:2379'] };
     const rawEnvelope = {
       ...buildSignedEnvelope(cluster.ring, 'prod', moved),
       payload: readSecretsPayload(stored),
