@@ -44,9 +44,12 @@ export const EXEMPT_COMMANDS: Readonly<Record<string, string>> = {
   'rehearsal-sandbox': 'Only `recover` starts it.',
   'recover-agent': 'Only `recover` starts it.',
   setup: 'It needs hosts, so setup.compat-spec.ts tests it.',
+  revert: 'It needs a Kubernetes cluster, so revert.compat-spec.ts tests it.',
+  'clusters add': 'It changes only a file on this machine, so remembered-clusters.int-spec.ts tests it.',
+  'clusters list': 'It has no store and no selector.',
+  'clusters remove': 'It has no store, so remembered-clusters.int-spec.ts tests it.',
   'setup-agent': 'Only `setup` starts it.',
-  'run-unit':
-    'Only the units of `setup` start it, and it runs backup, follow, forget, check and locks extend.',
+  'run-unit': 'Only the units of `setup` start it, and task-parity.e2e-spec.ts tests it.',
   'restore-job': 'Only the controller starts it, and it calls the code of restore, recover and write-back.',
 };
 
