@@ -38,8 +38,11 @@ export async function extendDueLocks(
       const isLocked =
         storeTerms !== undefined || (policy?.lock !== undefined && (await usesObjectLocks(store)));
       if (!isLocked || !(await isDue('locks'))) continue;
-      const { reason } = await runLockTask(store, { ring, cluster: cluster.id, signal }, (sentence) =>
-        log.warn(sentence, { store: storeName }),
+      const { reason } = await runLockTask(
+        store,
+        { ring, cluster: cluster.id, signal },
+        (sentence) => log.warn(sentence, { store: storeName }),
+        warn,
       );
       extendedAtMs.set(key, Date.now());
       if (reason !== undefined) warn(reason);

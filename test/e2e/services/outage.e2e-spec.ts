@@ -171,10 +171,16 @@ await describeWith(requireEtcd('3.5'), 'a store with a temporary outage', () => 
       await system.run('api');
       const state = async (): Promise<string> =>
         (await getJson<{ state: string }>(system, '/v1/stores/full')).state;
+      const listStoreEvents = async (): Promise<string[]> =>
+        (await system.redis.client.xrange(keys.events(system.redis.prefix), '-', '+'))
+          .flatMap(([, fields]) => (fields[3] === 'full' ? fields[1]! : []))
+          .filter((type) => type.startsWith('store.'));
       const filler = path.join(disk!.folder, 'filler');
       expect(() => writeFileSync(filler, Buffer.alloc(16 * MIB))).toThrow(/ENOSPC/);
       const backup = await QueuedBackup.add(system, 'full', 'full');
       while ((await state()) !== 'full') await sleep(50);
+      // The API derives both events in a round of monitoring.
+      while ((await listStoreEvents()).at(-1) !== 'store.full') await sleep(200);
       expect(await readsDuringRetries(backup)).toBe(0);
 
       rmSync(filler);
@@ -182,12 +188,8 @@ await describeWith(requireEtcd('3.5'), 'a store with a temporary outage', () => 
       await (await backup.job()).promote().catch(() => undefined);
       expect(await backup.result()).toMatchObject({ proof: 'proven' });
       await backup.close();
-      const events = await system.redis.client.xrange(keys.events(system.redis.prefix), '-', '+');
-      const types = events.filter(([, fields]) => fields[3] === 'full').map(([, fields]) => fields[1]!);
-      expect(types.filter((type) => type.startsWith('store.')).slice(-2)).toEqual([
-        'store.full',
-        'store.writable',
-      ]);
+      while ((await listStoreEvents()).at(-1) === 'store.full') await sleep(200);
+      expect((await listStoreEvents()).slice(-2)).toEqual(['store.full', 'store.writable']);
       expect(globSync('**/write-probe-*', { cwd: disk!.folder })).toEqual([]);
     },
   );

@@ -86,6 +86,7 @@ export async function runLockTask(
   store: Store,
   options: Parameters<typeof extendLocks>[1],
   warn: Warn,
+  onResultNotStored: Warn = warn,
 ): ReturnType<typeof extendLocks> {
   const { ring, signal } = options;
   const result = await extendLocks(store, {
@@ -100,7 +101,7 @@ export async function runLockTask(
   for (const [id, until] of result.protectedUntil) {
     if (ring === undefined || (ring.clusterOnly ?? { id }).id !== id) continue;
     const clusterResult = until === undefined ? { failure } : { protectedUntil: until.toISOString() };
-    await storeTaskResult(clusterById(store, ring, id), 'locks', clusterResult, warn);
+    await storeTaskResult(clusterById(store, ring, id), 'locks', clusterResult, onResultNotStored);
   }
   return result;
 }
