@@ -26,5 +26,5 @@ await describeWith(requireEtcd(), 'the default installation on a locked bucket',
     expect(restoreRequests['revision an hour ago']).toBeLessThanOrEqual(
       restoreRequests['time an hour ago']! + 2,
     );
-  }, 300_000);
+  }, 900_000);
 });

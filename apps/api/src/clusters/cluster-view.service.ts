@@ -99,13 +99,12 @@ export class ClusterViewService {
     const { reading } = this.readings.get(cluster);
     const { newest, newestVerified, verifiedUpTo, protectedUntil, lastDrill, lastLoggedDeletion } =
       reading?.stored ?? {};
-    const policy =
-      reading?.stored.policy &&
-      (findConfiguredPolicy(this.boot.config, cluster.store, cluster, {
-        policy: reading.stored.policy,
-        owner: reading.stored.ownerPolicy,
-      }) ??
-        reading.stored.policy);
+    const { policy: recorded, ownerPolicy: owner } = reading?.stored ?? {};
+    const policy = recorded && {
+      ...(findConfiguredPolicy(this.boot.config, cluster.store, cluster, { policy: recorded, owner }) ??
+        recorded),
+      channels: recorded.channels,
+    };
     const { rpoMs } = evidence.policy;
     const [nextRun] = listNextRuns(cluster, now, 1);
     const lastFailure = await this.#readFailureSinceLastSnapshot(cluster, newest);
