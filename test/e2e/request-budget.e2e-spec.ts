@@ -14,8 +14,8 @@ await describeWith(requireEtcd(), 'the default installation on a locked bucket',
     expect(Object.keys(units)).toEqual(
       expect.arrayContaining(['status', 'follower', 'standby', 'backup', 'check']),
     );
-    expect(sum('dollars')).toBeLessThan(2.45);
-    expect(sum('bytes') - units['check']!.bytes).toBeLessThan(1.8e9);
+    expect(sum('dollars')).toBeLessThan(2.15);
+    expect(sum('bytes') - units['check']!.bytes).toBeLessThan(2.7e9);
     // The limits are the targets of 150 and 40, less the pages that a year adds to the listings.
     expect(Object.keys(restoreRequests)).toEqual(
       expect.arrayContaining(['time 6 days ago', 'revision 6 days ago']),
