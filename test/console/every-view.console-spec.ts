@@ -137,6 +137,7 @@ await describeConsole('every page of the console', (fixture) => {
     const changes: Record<string, object> = {
       'shop-eu': { goes: 2 },
       tools: { goes: 3 },
+      // An incident holds only the earlier snapshots, so the expired ones still count.
       search: { goes: 9, stopped: {} },
     };
     await page.route(/\/retention\?store=second-site/, async (route) => {
@@ -146,7 +147,7 @@ await describeConsole('every page of the console', (fixture) => {
       else await route.fulfill({ json: { ...preview, goes: 0, ...changes[preview.cluster] } });
     });
     await goTo(page, 'stores/second-site');
-    await page.getByText('The next prune will remove 5 snapshots.').waitFor();
+    await page.getByText('The next prune will remove 14 snapshots.').waitFor();
     await page.getByRole('row', { name: /^tools 3 / }).waitFor();
 
     await page.route(/\/v1\/clusters\?/, async (route) => {
