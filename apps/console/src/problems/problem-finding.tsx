@@ -1,4 +1,3 @@
-import { Box } from '@mantine/core';
 import { type Cluster } from '../api/clusters.ts';
 import { type Problem } from '../api/problems.ts';
 import { Command } from '../ui/command.tsx';
@@ -47,8 +46,8 @@ export function ProblemFindings({ problems, cluster }: ProblemFindingsProps) {
       }
       message={problem.cause}
       advice={problem.endedAt === undefined ? problem.remedy : 'Wait for the backups to catch up.'}
+      command={<RevertCommand problem={problem} />}
     >
-      <RevertCommand problem={problem} />
       <ProblemActions problem={problem} cluster={cluster} />
     </Finding>
   ));
@@ -57,13 +56,7 @@ export function ProblemFindings({ problems, cluster }: ProblemFindingsProps) {
 /** The console cannot write to a cluster, so it shows the command from the problem's instructions. */
 function RevertCommand({ problem: { instructions = '' } }: { readonly problem: Problem }) {
   const [command] = /etcd-kloset revert .*/.exec(instructions) ?? [];
-  return (
-    command !== undefined && (
-      <Box w="100%">
-        <Command text={command} label="Revert" />
-      </Box>
-    )
-  );
+  return command !== undefined && <Command text={command} label="Revert" />;
 }
 
 /** The problems of a cluster, preceded by the reason if its health is not known. */

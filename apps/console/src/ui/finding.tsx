@@ -11,12 +11,14 @@ export interface FindingProps {
   readonly message: string;
   /** What the user should do about the finding. */
   readonly advice?: string | undefined;
+  /** A command that follows the advice. */
+  readonly command?: ReactNode;
   /** Buttons and links. */
   readonly children?: ReactNode;
 }
 
 /** A problem or a result, with its status, reason and action on separate lines. */
-export function Finding({ tone, title, note, message, advice, children }: FindingProps) {
+export function Finding({ tone, title, note, message, advice, command, children }: FindingProps) {
   return (
     <div className="finding long" style={{ borderColor: TONE_COLORS[tone] }}>
       <div>
@@ -31,6 +33,7 @@ export function Finding({ tone, title, note, message, advice, children }: Findin
       {advice !== undefined && (
         <div className="dim">
           <InlineCode text={advice} />
+          {command}
         </div>
       )}
       {children && <div className="finding-actions">{children}</div>}
