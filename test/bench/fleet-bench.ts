@@ -10,8 +10,11 @@ import { mkdirSync, readFileSync, renameSync, utimesSync, writeFileSync } from '
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type components } from '@etcd-kloset/client';
+import { putReport } from '@etcd-kloset/kloset';
 import { SyntheticCluster } from '@etcd-kloset/kloset/testing';
+import { planForget } from '@etcd-kloset/retention';
 import { type Storage } from '@etcd-kloset/storage';
+import { runPruneTask, runRetentionTask } from '@etcd-kloset/tasks';
 import { requireChromium, requireRedis } from '@etcd-kloset/testing';
 import { openBrowser, openConsole, signIn } from '../console/support/browser.ts';
 import { openAsOwner } from '../e2e/support/open-as-owner.ts';
@@ -20,9 +23,6 @@ import { TestSystem } from '../e2e/support/services/test-system.ts';
 import { median } from './measured-run.ts';
 import { numberOption, printMeasurement } from './report.ts';
 import { secondsUntilShown } from './time-to-first-row.ts';
-import { checkStore } from '@etcd-kloset/kloset';
-import { planForget } from '@etcd-kloset/retention';
-import { runPruneTask, runRetentionTask } from '@etcd-kloset/tasks';
 
 const CLUSTERS = numberOption('clusters', 1000);
 const LOG_MINUTES = numberOption('log-minutes', 20);
@@ -97,11 +97,8 @@ async function measure(clusters: readonly SyntheticCluster[]): Promise<void> {
   const startMs = Date.now();
   // Node sizes its heap at about half of a container's limit.
   const api = await system.run('api', { NODE_OPTIONS: `--max-old-space-size=${MEMORY_LIMIT_MIB / 2}` });
-  await followUntil(async () => (await countHealthy()) === CLUSTERS);
-  printMeasurement(
-    'seconds from the first start until all clusters are healthy',
-    (Date.now() - startMs) / 1000,
-  );
+  await followUntil(async () => (await countClusters((status) => status !== 'unknown')) === CLUSTERS);
+  printMeasurement('seconds from the first start until all clusters are read', (Date.now() - startMs) / 1000);
   const [requestsBefore, quietSinceMs] = [await countRequests(), Date.now()];
   if (!process.argv.includes('--no-browser')) await measureOverview();
   await followUntil(() => Date.now() - quietSinceMs >= MINUTES * MINUTE_MS);
@@ -111,7 +108,7 @@ async function measure(clusters: readonly SyntheticCluster[]): Promise<void> {
     requests / CLUSTERS / ((Date.now() - quietSinceMs) / MINUTE_MS),
     3,
   );
-  printMeasurement('clusters that are not healthy', CLUSTERS - (await countHealthy()), 0);
+  printMeasurement('clusters that are not healthy', await countClusters((status) => status !== 'healthy'), 0);
   const peakKib = /^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${api.pid}/status`, 'latin1'))![1];
   printMeasurement('peak memory of the API, in MiB', Number(peakKib) / 1024, MEMORY_LIMIT_MIB);
 }
@@ -124,7 +121,8 @@ async function runDueTasks(clusters: readonly SyntheticCluster[], minute: number
     if (index % Math.min(1440, clusters.length) !== minute) continue;
     await runRetentionTask(await planForget(cluster), console.warn, new AbortController().signal);
     await runPruneTask(cluster.store, cluster.ring, { clusterIds: new Set([cluster.id]) }, console.warn);
-    await checkStore(cluster.store, { ring: cluster.ring, cluster: cluster.id, report: true });
+    // The synthetic chunks hold no rows, so a real check would report them as damaged.
+    await putReport(cluster, { type: 'check', sound: true }, new Date());
   }
 }
 
@@ -143,9 +141,9 @@ async function measureOverview(): Promise<void> {
   }
 }
 
-async function countHealthy(): Promise<number> {
+async function countClusters(matches: (healthStatus: string) => boolean): Promise<number> {
   const { items } = await getJson<components['schemas']['ClusterPage']>(system, '/v1/clusters?limit=1000');
-  return items.filter(({ status }) => status.health.status === 'healthy').length;
+  return items.filter(({ status }) => matches(status.health.status)).length;
 }
 
 async function countRequests(): Promise<number> {
