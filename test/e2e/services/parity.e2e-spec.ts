@@ -17,6 +17,11 @@ interface Access {
   readonly detail: string;
 }
 
+interface ListedCluster {
+  readonly name: string;
+  readonly status: { readonly health: { readonly status: string } };
+}
+
 await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and the API', ([tools]) => {
   let site: Installation;
 
@@ -183,6 +188,11 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
     expect((await readAccess('edge')).find(({ action }) => action === 'cluster')?.detail).toContain(
       '{"team":"shop"}',
     );
+    await site.call('POST', '/v1/stores/main/maintenance/check');
+    for (const cluster of CLUSTERS)
+      await site.until(`the entry of the check for ${cluster}`, async () =>
+        (await readAccess(cluster)).some(({ detail }) => detail === 'requested a check of the whole store'),
+      );
   });
 
   it('record a download from the replica during an outage of the main store', async () => {
@@ -225,7 +235,14 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
     await site.end('api', 'kill');
     await site.system.redis.client.flushall();
     await site.run(['api']);
-    await site.until('the alarm after the restart', async () => (await findProblem()) !== undefined);
+    const listedStates = new Set<string>();
+    await site.until('the alarm after the restart', async () => {
+      const isOpen = (await findProblem()) !== undefined;
+      const { items } = await site.call<{ items: ListedCluster[] }>('GET', '/v1/clusters');
+      for (const { name, status } of items) if (name === 'edge') listedStates.add(status.health.status);
+      return isOpen;
+    });
+    expect(listedStates).not.toContain('healthy');
     const titles = site.receivers.listTitles('slack').filter((title) => title.includes('No verified backup'));
     expect(titles.filter((title) => title.includes('RESOLVED'))).toEqual([]);
 

@@ -152,4 +152,22 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
     await expectListed('daily backup.too-old, file unscheduled, hourly healthy');
     expect((await call(api, 'readCluster', 200, { params })).body.status.rpoSeconds).toBe(3600);
   });
+
+  it('show a changed RPO in their policy before a prune has recorded it', async () => {
+    const params = { cluster: 'file' };
+    await api.close();
+    await store.asOwner('file', (cluster) =>
+      recordPolicy(
+        cluster,
+        { ...DEFAULT_POLICY, managedBy: 'services', rpoMs: HOUR_MS },
+        { isDelegated: true },
+      ),
+    );
+    await start({ file: { store: 'main', endpoints: ['127.0.0.1:1'], objective: '5h' } });
+    const readPolicy = async () => (await call(api, 'readCluster', 200, { params })).body.status.policy ?? [];
+    expect(await until(readPolicy, (policy) => policy.length > 0)).toContainEqual({
+      setting: 'RPO',
+      value: '5 hours',
+    });
+  });
 });

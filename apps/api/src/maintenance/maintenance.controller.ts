@@ -29,7 +29,7 @@ export class MaintenanceController {
     @Input() { params: { store, task } }: InputOf<typeof routes.runMaintenance>,
     @Caller() { name: requestedBy }: Principal,
   ): Promise<Answer<MaintenanceView>> {
-    noteAccess({ details: { task: `requested the ${task} of the store ${store}` } });
+    noteAccess({ details: { task: `requested a ${task} of the whole store` } });
     return acceptedResponse(await this.maintenance.queueTask(store, task, requestedBy));
   }
 

@@ -41,6 +41,9 @@ export class MaintenanceService {
   async queueTask(store: string, task: StoreTask, requestedBy: string): Promise<MaintenanceView> {
     const queue = requireQueue(this.queues.maintenance, store);
     const data = { version: 1, store, task, requestedBy } as const;
+    const activeNames = new Set(this.clusterAccess.listLastKnown().map(({ name }) => name));
+    for (const { name } of this.inventory.listInStore(store))
+      if (activeNames.has(name)) noteUsedBackup({ cluster: name, store });
     await this.redisMonitor.runIfAvailable(async () => {
       if (await addUniqueJob(queue, task, data)) return;
       // A scheduled job that is waiting would skip the clusters for which the task is not due.
