@@ -61,15 +61,19 @@ export async function planRevert(
     api,
     await keepHelmReleasesConsistent(api, independentSteps, options.revisionBefore),
   );
+  // An earlier run may have restored the claim already, which must not be bound to its erased volume now.
   const replacedVolumes = new Set(
-    volumePlan.steps.flatMap(({ change }) =>
-      options.recreate.includes('volumes') && volumePlan.claimsWithoutVolume.has(change.key)
+    volumePlan.steps.flatMap(({ change, live }) =>
+      options.recreate.includes('volumes') && getVolumeName(live) !== getVolumeName(change.before)
         ? getVolumeName(change.before)
         : [],
     ),
   );
   const steps = volumePlan.steps.filter(
-    ({ change }) => !isKind(change.before, 'PersistentVolume') || !replacedVolumes.has(change.place.name!),
+    ({ change, action }) =>
+      action !== 'create' ||
+      !isKind(change.before, 'PersistentVolume') ||
+      !replacedVolumes.has(change.place.name!),
   );
   return { ...volumePlan, steps, options, warnings: listWarnings(steps.filter(isWrite)) };
 }

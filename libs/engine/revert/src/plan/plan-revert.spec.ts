@@ -1,0 +1,132 @@
+import { type JsonObject } from '@etcd-kloset/kubernetes';
+import { type KubeApi } from '../cluster/kube-api.ts';
+import { type ObjectChange } from '../incident/object-changes.ts';
+import { getMetadata } from '../objects/object-fields.ts';
+import { KubeStatusError } from '../revert-error.ts';
+import { describeStep, planRevert, type RevertPlan } from './plan-revert.ts';
+import { buildObjectPath } from './plan-step.ts';
+
+const KINDS = ['ConfigMap', 'PersistentVolume', 'PersistentVolumeClaim'] as const;
+const toResource = (kind: unknown): string => `${String(kind).toLowerCase()}s`;
+
+function build(
+  kind: (typeof KINDS)[number],
+  name: string,
+  metadata: JsonObject = {},
+  spec: JsonObject = {},
+): JsonObject {
+  const namespace = kind === 'PersistentVolume' ? {} : { namespace: 'shop' };
+  return { apiVersion: 'v1', kind, metadata: { name, uid: name, ...namespace, ...metadata }, spec };
+}
+
+function toChange(type: 'created' | 'deleted', object: JsonObject): ObjectChange {
+  const [name, namespace] = [getMetadata(object, 'name'), getMetadata(object, 'namespace') || undefined];
+  return {
+    key: name,
+    place: { prefix: '/registry/', resource: toResource(object['kind']), namespace, name },
+    type,
+    before: type === 'deleted' ? object : undefined,
+    after: type === 'created' ? object : undefined,
+    unknownFields: [],
+  };
+}
+
+/** Plans against an API server that has these objects. */
+function plan(
+  changes: readonly ObjectChange[],
+  live: readonly JsonObject[],
+  options: Partial<RevertPlan['options']> = {},
+): Promise<RevertPlan> {
+  const answers = new Map<string, JsonObject>([
+    ['/api/v1', { resources: KINDS.map((kind) => ({ kind, name: toResource(kind), namespaced: true })) }],
+    [
+      '/api/v1/namespaces/shop/persistentvolumeclaims',
+      { items: live.filter(({ kind }) => kind === 'PersistentVolumeClaim') },
+    ],
+    ...live.map((object) => [buildObjectPath(toChange('created', object)), object] as const),
+  ]);
+  const api: KubeApi = {
+    server: 'https://api.example.test',
+    context: 'test',
+    namespace: 'default',
+    request(_, path) {
+      const answer = answers.get(path.split('?')[0]!);
+      return answer ? Promise.resolve(answer) : Promise.reject(new KubeStatusError(404, 'not found'));
+    },
+    close: () => Promise.resolve(),
+  };
+  return planRevert(
+    api,
+    { changes, unreadable: [], routineCount: 0 },
+    { overwriteConflicts: false, deleteCreated: false, recreate: [], revisionBefore: 1, ...options },
+  );
+}
+
+const listActions = ({ steps }: RevertPlan): string[] =>
+  steps.map(({ action, change }) => `${action} ${change.key}`);
+
+describe('the warning that a change will be repeated', () => {
+  it.each(['kustomize', 'helm'])('names Flux for an object of its %s controller', async (controller) => {
+    const labels = { [`${controller}.toolkit.fluxcd.io/name`]: 'apps' };
+    const objects = [build('ConfigMap', 'a', { labels }), build('ConfigMap', 'unmanaged')];
+    const { warnings } = await plan(
+      objects.map((object) => toChange('deleted', object)),
+      [],
+    );
+    expect(warnings).toEqual([expect.stringMatching(/^Flux manages configmaps shop\/a, and will repeat/)]);
+  });
+
+  it('is not given for an object that needs no write', async () => {
+    const object = build('ConfigMap', 'a', { labels: { 'helm.toolkit.fluxcd.io/name': 'apps' } });
+    expect((await plan([toChange('deleted', object)], [object])).warnings).toEqual([]);
+  });
+});
+
+it('deletes neither the direct nor the indirect owner of a claim', async () => {
+  const ownedBy = (name: string): JsonObject => ({
+    ownerReferences: [{ apiVersion: 'v1', kind: 'ConfigMap', name, uid: name }],
+  });
+  const created = [
+    build('ConfigMap', 'indirect'),
+    build('ConfigMap', 'direct', ownedBy('indirect')),
+    build('ConfigMap', 'other', ownedBy('indirect')),
+  ];
+  const result = await plan(
+    created.map((object) => toChange('created', object)),
+    [...created, build('PersistentVolumeClaim', 'data', ownedBy('direct'))],
+    { deleteCreated: true, overwriteConflicts: true },
+  );
+  const refusal = [expect.stringContaining('would delete a volume claim')];
+  expect(listActions(result)).toEqual(['none indirect', 'none direct', 'delete other']);
+  expect(result.steps.map(({ problems }) => problems)).toEqual([refusal, refusal, []]);
+});
+
+describe('a deleted claim', () => {
+  const claimRef = { namespace: 'shop', name: 'data' };
+  const volume = build('PersistentVolume', 'disk', {}, { claimRef, persistentVolumeReclaimPolicy: 'Retain' });
+  const claim = build('PersistentVolumeClaim', 'data', {}, { volumeName: 'disk' });
+  const both = [toChange('deleted', volume), toChange('deleted', claim)];
+  const recreate = ['volumes'] as const;
+
+  it('returns with its deleted volume, and the plan offers an empty one', async () => {
+    const result = await plan(both, []);
+    expect(listActions(result)).toEqual(['create disk', 'create data']);
+    expect(describeStep(result.steps[1]!, result)).toEqual([expect.stringContaining('--recreate volumes')]);
+  });
+
+  it('returns without its deleted volume with --recreate volumes', async () => {
+    const result = await plan(both, [], { recreate });
+    expect(listActions(result)).toEqual(['create data']);
+    expect(describeStep(result.steps[0]!, result)).toEqual(['with a new, empty volume']);
+  });
+
+  it('does not get its deleted volume in a second run with --recreate volumes', async () => {
+    const restored = build('PersistentVolumeClaim', 'data', { uid: 'new' });
+    expect(listActions(await plan(both, [restored], { recreate }))).toEqual(['none data']);
+  });
+
+  it('keeps a volume that still exists, even with --recreate volumes', async () => {
+    const result = await plan([toChange('deleted', claim)], [volume], { recreate });
+    expect(describeStep(result.steps[0]!, result)).toEqual(['bound to its volume disk']);
+  });
+});
