@@ -90,6 +90,23 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
     expect(await listDeletions()).toEqual([]);
   });
 
+  it('closes the problem without a follower, but only once one write-back has restored every key', async () => {
+    await put([...keysIn('/apisix/routes/', 40), ...keysIn('/app/', 80)]);
+    await follow();
+    await etcd.etcdctl(['del', '--prefix', '/apisix/']);
+    const { remedy } = (await listDeletions())[0]!;
+    follower!.process.kill('SIGKILL');
+    await follower!.result;
+    const isOpen = async (): Promise<boolean> =>
+      (await run('status', '--json')).stdout.includes('etcd.mass-deletion');
+
+    const some = await run('write-back', 'latest', '/apisix/routes/1', '--prefix', '--revision', '2', '--yes');
+    expect([some.code, await isOpen()]).toEqual([0, true]);
+    await etcd.etcdctl(['del', '--prefix', '/apisix/']);
+    const all = await runPrinted(remedy, 0, '--yes');
+    expect([all.code, await isOpen()]).toEqual([0, false]);
+  });
+
   it('restores all six keys of an etcd that was never compacted, also after a backup of the empty etcd', async () => {
     const keys = [...keysIn('/service/pg/', 5), 'flag'];
     for (let round = 0; round < 100; round++) await put(keys);

@@ -41,6 +41,7 @@ import { requireUserConfirmation } from '../output/confirmation.ts';
 import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
 import { UsageError } from '../usage-error.ts';
+import { closeRestoredDeletions } from '../write-back/close-restored-deletions.ts';
 import { requireReadableSecrets } from '../write-back/require-readable-secrets.ts';
 import { requireSameCluster } from '../write-back/require-same-cluster.ts';
 import {
@@ -194,6 +195,11 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         report,
       );
       const outcomesByKeyPair = await applyWrites(writeRequest, invocation);
+      const createdKeys = remainingWritePlan.writes
+        .filter((pair) => pair.liveEntry === undefined && outcomesByKeyPair.get(pair) === 'written')
+        .map(({ latin1Key }) => Buffer.from(latin1Key, 'latin1').toString());
+      if (preWriteBackupSummary.cluster === summary.cluster)
+        await closeRestoredDeletions(snapshot, { revision: snapshotView.revision, createdKeys }, report);
       report.answer(
         buildJsonResult(writeBackContext, {
           outcomes: outcomesByKeyPair,

@@ -30,4 +30,4 @@ export {
   type ProblemAction,
   type ProblemList,
 } from './problem.ts';
-export { formatDeletionCommands } from './deletion-commands.ts';
+export { formatDeletionCommands, isUndoneByWriteBack } from './deletion-commands.ts';
