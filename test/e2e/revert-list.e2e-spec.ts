@@ -1,0 +1,93 @@
+import path from 'node:path';
+import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
+import { type CommandResult, runCommand, runJson, startCommand } from './support/command.ts';
+import { eventually } from './support/eventually.ts';
+import { makeTestStore, type TestStore } from './support/test-store.ts';
+
+await describeWith(requireEtcd(), 'the list of bursts', () => {
+  let at: TestStore;
+  let etcd: EtcdCluster;
+  let environment: NodeJS.ProcessEnv;
+  /** The times before the deletion in `shop`, and between it and the change in `blog`. */
+  let [start, between] = ['', ''];
+
+  const run = (...words: string[]): Promise<CommandResult> => runCommand(words, environment);
+  const list = async (...words: string[]): Promise<string[]> =>
+    (await runJson<{ bursts: { summary: string }[] }>(['revert', ...words], environment)).bursts.map(
+      ({ summary }) => summary,
+    );
+
+  beforeAll(async () => {
+    [at, etcd] = await Promise.all([makeTestStore(), EtcdCluster.start()]);
+    const client = await etcd.createClient();
+    environment = {
+      ETCD_KLOSET_STORE: path.join(at.folder, 'backups'),
+      ETCD_KLOSET_CLUSTER: 'prod',
+      ETCD_KLOSET_ENDPOINTS: etcd.endpoints.join(','),
+      KUBECONFIG: path.join(at.folder, 'none'),
+    };
+    const key = path.join(at.folder, 'owner.key');
+    await run('init', '--generate-identity', key);
+    environment['ETCD_KLOSET_KEY_FILE'] = key;
+    const putPage = (namespace: string, text: string) =>
+      client.put(
+        `/registry/configmaps/${namespace}/web`,
+        JSON.stringify({
+          apiVersion: 'v1',
+          kind: 'ConfigMap',
+          metadata: { name: 'web', namespace },
+          data: { text },
+        }),
+      );
+    for (const name of ['shop', 'blog']) {
+      const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name } };
+      await client.put(`/registry/namespaces/${name}`, JSON.stringify(namespace));
+      await putPage(name, 'old');
+    }
+    expect(await run('backup')).toMatchObject({ code: 0 });
+    const follower = startCommand(['follow', '--interval', '1s'], environment);
+    const waitUntilStored = async (): Promise<string> => {
+      const revision = Number(await client.put('/marker', ''));
+      await eventually('the follower stores the writes', 90_000, async () => {
+        const ranges = await runJson<{ to: number }[]>(['restore-points'], environment);
+        return ranges.some(({ to }) => to === revision) ? undefined : JSON.stringify(ranges);
+      });
+      return new Date().toISOString();
+    };
+    try {
+      start = await waitUntilStored();
+      await client.delete('/registry/configmaps/shop/web');
+      between = await waitUntilStored();
+      await putPage('blog', 'new');
+      await waitUntilStored();
+    } finally {
+      follower.process.kill();
+      await follower.result;
+    }
+  });
+  afterAll(() => Promise.all([etcd.stop(), at.remove()]));
+
+  const [DELETION, CHANGE] = ['1 configmaps deleted in shop', '1 configmaps changed in blog, data.text'];
+
+  it('has the period that --list gets with --since and --until, and needs no cluster', async () => {
+    expect(await list('--list', '--since', start)).toEqual([DELETION, CHANGE]);
+    expect(await list('--list', '--since', between)).toEqual([CHANGE]);
+    expect(await list('--list', '--since', start, '--until', between)).toEqual([DELETION]);
+  });
+
+  it('has the hour before --until, if that is the only option', async () => {
+    expect(await list('--until', between)).toEqual([DELETION]);
+  });
+
+  it('refuses options that contradict each other', async () => {
+    for (const [words, message] of [
+      [['--since', between, '--until', start], '--since must be before --until'],
+      [['5..7', '--until', between], 'cannot be combined'],
+      [['--list', '--since', start, '-n', 'shop'], 'not the list'],
+    ] as const)
+      expect(await run('revert', ...words)).toMatchObject({
+        code: 2,
+        stderr: expect.stringContaining(message) as string,
+      });
+  });
+});
