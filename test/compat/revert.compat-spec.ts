@@ -107,6 +107,24 @@ await describeWith(requireRevertTools(), 'revert', (tools) => {
     await bed.stopFollower();
   });
 
+  it('keeps the changes after --until', async () => {
+    const kubectl = await createNamespace('period');
+    await kubectl('create', ...buildConfigMaps(2));
+    await bed.startBackups();
+    const since = new Date().toISOString();
+    await kubectl('delete configmap page-0');
+    await bed.waitUntilStored();
+    const until = new Date().toISOString();
+    await kubectl('delete configmap page-1');
+    await bed.waitUntilStored();
+    expect(await bed.run('revert', '--since', since, '--until', until, '-n', 'period', '--yes')).toMatchObject({
+      code: 0,
+      stderr: expect.stringMatching(/\nNext: check that the application works\.\n$/) as string,
+    });
+    expect(await kubectl('get configmap page-0 page-1 --ignore-not-found -o name')).toBe('configmap/page-0\n');
+    await bed.stopFollower();
+  });
+
   it('refuses the backup of another cluster', async () => {
     const other = await EtcdCluster.start();
     try {

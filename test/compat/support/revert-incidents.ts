@@ -148,7 +148,7 @@ export const INCIDENTS: readonly Incident[] = [
       await kubectl(`patch secret db -p {"data":{"password":"${btoa('new')}"}}`);
       expectField('secrets team/db', ['data', 'password'], btoa('new'));
       await bed.waitUntilStored();
-      await revert(0, '--dry-run');
+      expect((await revert(0, '--dry-run')).stderr).toMatch(/Next: .* without --dry-run\.\n$/);
       expect(await kubectl('get configmap page-1 --ignore-not-found')).toBe('');
       await revert(0, '--name', 'page-1,page-2');
       expect((await revert(0)).stdout).toContain('27 restored');
@@ -194,6 +194,7 @@ export const INCIDENTS: readonly Incident[] = [
         '10.0.0.1:6443, context prod',
       );
       for (const page of ['README.md', 'docs/revert.md']) expectTranscript(page, 'revert', transcript);
+      expect(stderr).toMatch(/\nNext: correct the source from which Argo CD deploys.*\n$/);
       expect(stderr).toMatch(/Argo CD manages deployments fleet\/a and 2 more[^]*spec\.replicas: 0 -> 2/);
     },
     deployAgain: ({ kubectl }) =>
@@ -210,6 +211,7 @@ export const INCIDENTS: readonly Incident[] = [
       await kubectl(`patch secret a -p {"data":{"password":"${btoa('later')}"}}`);
       const { stdout, stderr } = await revert(5);
       expect(stdout).toMatch(/Not restored:\n {2}secrets vault\/a: Later changes conflict in data\.password/);
+      expect(stderr).toMatch(/\nNext: decide about each object above.*\n$/);
       expect(await kubectl('get secret a b -o jsonpath={.items[*].data.password}')).toBe(
         `${btoa('later')} ${btoa('correct horse')}`,
       );
@@ -268,6 +270,36 @@ export const INCIDENTS: readonly Incident[] = [
       expect(await readFile(`${disk}/table`, 'utf8')).toBe('orders');
       await rm(disk, { recursive: true });
     },
+  },
+  {
+    title: 'a deleted claim whose volume was erased',
+    namespace: 'cache',
+    found: { burst: /1 persistentvolumeclaims.* deleted in cache/ },
+    async deploy(scene) {
+      disk = await mkdtemp('/tmp/etcd-kloset-volume-');
+      await scene.kubectl('apply', buildVolume('erased', disk, 'Delete'), buildClaim('data'));
+      await waitUntilBound(scene, 'data');
+    },
+    async mistake({ kubectl }) {
+      await kubectl('delete pvc data');
+      await kubectl('wait pv/erased --for delete --timeout 120s');
+    },
+    async repair(scene) {
+      const { bed, kubectl, revert, expected } = scene;
+      expect((await revert(5, '--recreate', 'volumes')).stdout).toMatch(
+        /cache\/data: Its volume erased was deleted.* It gets an empty one/,
+      );
+      await revert(0, '--recreate', 'volumes');
+      expect(await kubectl('get pv erased --ignore-not-found')).toBe('');
+      // This stands for the provisioner.
+      await kubectl('apply', buildVolume('empty', bed.folder, 'Retain'));
+      await waitUntilBound(scene, 'data');
+      delete expected()['persistentvolumes erased'];
+      expected()['persistentvolumes empty'] = expect.objectContaining({ phase: 'Bound' }) as ClusterState;
+      scene.expectField('persistentvolumeclaims cache/data', ['spec', 'volumeName'], 'empty');
+    },
+    deployAgain: async ({ kubectl }) =>
+      expect(await kubectl('apply', buildClaim('data'))).toContain('unchanged'),
   },
   {
     title: 'a bad `helm upgrade` that also added objects',

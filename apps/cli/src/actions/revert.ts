@@ -15,8 +15,8 @@ import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import {
   buildRevertCommand,
   findClusterPrefixes,
+  hasWrites,
   type History,
-  isWrite,
   type KubeApi,
   listBursts,
   type Period,
@@ -37,6 +37,7 @@ import { parseDeletionId } from '../options/value-parsers.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { formatTime } from '../output/format.ts';
 import {
+  formatNextStep,
   formatOutcome,
   formatPlan,
   listRemaining,
@@ -179,6 +180,7 @@ async function printBursts(history: History, invocation: RevertInvocation): Prom
   report.answer({ bursts: documents }, () =>
     documents.map(({ time, summary, command }) => `${formatTime(time)}  ${summary}\n  ${command}`).join('\n'),
   );
+  if (total > 0) report.note('Next: run the command below the mistake. It shows a plan, and asks before it writes.');
   return 0;
 }
 
@@ -212,10 +214,10 @@ async function planAndWrite(
     recreate: options.recreate,
     revisionBefore: period.from,
   });
-  let result: Revert = { api, period, incidentChanges, plan };
+  let result: Revert = { api, period, incidentChanges, plan, isTerminal: report.isTerminal };
   plan.warnings.forEach(report.warn);
   const isDryRun = options.dryRun === true;
-  if (!isDryRun && (plan.steps.some(isWrite) || plan.volumesToRetain.length > 0)) {
+  if (!isDryRun && hasWrites(plan)) {
     await requireUserConfirmation(invocation, formatPlan(result), 'revert.not-agreed');
     await recordAccess(cluster, { action: 'restore', detail: 'revert', revision: period.from }, report);
     report.adviseOnFailure(() => 'The revert is not finished. Run the same command again to finish it.');
@@ -248,5 +250,6 @@ async function planAndWrite(
   report.answer(toRevertDocument(result), () =>
     result.outcome === undefined ? formatPlan(result) : formatOutcome(result),
   );
+  report.note(formatNextStep(result));
   return isDryRun || isComplete ? 0 : PARTIAL_SUCCESS;
 }

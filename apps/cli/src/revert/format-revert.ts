@@ -2,6 +2,7 @@ import { type ObjectKey } from '@etcd-kloset/kubernetes';
 import {
   describeStep,
   formatObjectName,
+  hasWrites,
   type IncidentChanges,
   isWrite,
   type KubeApi,
@@ -21,6 +22,8 @@ export interface Revert {
   /** Absent until the plan has been carried out. */
   readonly outcome?: RevertOutcome | undefined;
   readonly undoCommand?: string | undefined;
+  /** A terminal gets each reason once, and a pipe gets one line for each object. */
+  readonly isTerminal: boolean;
 }
 
 const ACTIONS: Readonly<Record<Step['action'], string>> = {
@@ -51,9 +54,11 @@ export function listRemaining({
 
 function formatRemaining(title: string, revert: Revert): string[] {
   const remaining = listRemaining(revert);
-  return remaining.length === 0
-    ? []
-    : [title, ...remaining.map(({ object, reason }) => `  ${object}: ${reason}`)];
+  const lines = Array.from(
+    Map.groupBy(remaining, (item) => (revert.isTerminal ? item.reason : item)).values(),
+    (items) => `  ${items.map(({ object }) => object).join(', ')}: ${items[0]!.reason}`,
+  );
+  return lines.length === 0 ? [] : [title, ...lines];
 }
 
 function formatCounts(
@@ -114,6 +119,17 @@ export function formatOutcome(revert: Revert): string {
       : ['To undo this revert, once the backup has it:', `  ${undoCommand}`]),
     ...formatRemaining('Not restored:', revert),
   ].join('\n');
+}
+
+export function formatNextStep(revert: Revert): string {
+  const { plan, outcome } = revert;
+  if (outcome === undefined && hasWrites(plan))
+    return 'Next: if this plan is right, run the command again without --dry-run.';
+  if (listRemaining(revert).length > 0)
+    return 'Next: decide about each object above. If you remove an obstacle, run the command again.';
+  if (plan.gitOpsTool !== undefined)
+    return `Next: correct the source from which ${plan.gitOpsTool} deploys, or it will repeat the change.`;
+  return 'Next: check that the application works.';
 }
 
 export function toRevertDocument(revert: Revert) {

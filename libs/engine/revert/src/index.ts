@@ -4,7 +4,7 @@ export { type History, withHistory } from './incident/history.ts';
 export { type IncidentChanges, readObjectChanges } from './incident/object-changes.ts';
 export { type Period, resolveDeletionIncident, resolvePeriod } from './incident/period.ts';
 export { formatObjectName } from './objects/object-fields.ts';
-export { describeStep, planRevert, type RevertPlan } from './plan/plan-revert.ts';
+export { describeStep, hasWrites, planRevert, type RevertPlan } from './plan/plan-revert.ts';
 export { isWrite, type Step } from './plan/plan-step.ts';
 export { findClusterPrefixes } from './plan/same-cluster.ts';
 export { RevertError } from './revert-error.ts';

@@ -36,6 +36,8 @@ interface PlanOptions extends StepOptions {
 export interface RevertPlan extends VolumePlan {
   readonly options: PlanOptions;
   readonly warnings: readonly string[];
+  /** Argo CD or Flux, if it manages an object that the plan writes. */
+  readonly gitOpsTool: string | undefined;
 }
 
 /** Compares each change with the live cluster. It only reads. @returns the steps in the order in which objects depend on each other */
@@ -75,12 +77,24 @@ export async function planRevert(
       !isKind(change.before, 'PersistentVolume') ||
       !replacedVolumes.has(change.place.name!),
   );
-  return { ...volumePlan, steps, options, warnings: listWarnings(steps.filter(isWrite)) };
+  const writes = steps.filter(isWrite);
+  const gitOpsTool = writes.flatMap(listVersions).map(findGitOpsTool).find(Boolean);
+  return { ...volumePlan, steps, options, warnings: listWarnings(writes), gitOpsTool };
+}
+
+export function hasWrites({ steps, volumesToRetain }: RevertPlan): boolean {
+  return steps.some(isWrite) || volumesToRetain.length > 0;
+}
+
+function listVersions({ change, live }: Step): (JsonObject | undefined)[] {
+  return [live, change.before, change.after];
 }
 
 function listWarnings(writes: readonly Step[]): string[] {
-  const byReconciler = Map.groupBy(writes, ({ change, live }) =>
-    [live, change.before, change.after].map(findReconciler).find(Boolean),
+  const byReconciler = Map.groupBy(writes, (step) =>
+    listVersions(step)
+      .map((object) => findGitOpsTool(object) ?? findController(object))
+      .find(Boolean),
   );
   const accountCount = writes.filter(
     ({ action, change }) => action === 'create' && isKind(change.before, 'ServiceAccount'),
@@ -99,13 +113,16 @@ function listWarnings(writes: readonly Step[]): string[] {
   ];
 }
 
-function findReconciler(object: JsonObject | undefined): string | undefined {
+function findGitOpsTool(object: JsonObject | undefined): string | undefined {
   const names = ['labels', 'annotations'].flatMap((section) =>
     Object.keys(getFields(object, 'metadata', section)),
   );
   const isArgo = names.some((name) => /^argocd\.argoproj\.io\/(tracking-id|instance)$/.test(name));
   if (isArgo || hasManager(object, (name) => name.startsWith('argocd'))) return 'Argo CD';
-  if (names.some((name) => /^(kustomize|helm)\.toolkit\.fluxcd\.io\/name$/.test(name))) return 'Flux';
+  return names.some((name) => /^(kustomize|helm)\.toolkit\.fluxcd\.io\/name$/.test(name)) ? 'Flux' : undefined;
+}
+
+function findController(object: JsonObject | undefined): string | undefined {
   const owner = getList(object, 'metadata', 'ownerReferences').find(({ controller }) => controller === true);
   // The owner of a deleted object is restored with it, and has no reason to delete it again.
   return owner === undefined || getMetadata(object, 'resourceVersion') === ''
