@@ -117,11 +117,15 @@ await describeWith(requireRevertTools(), 'revert', (tools) => {
     const until = new Date().toISOString();
     await kubectl('delete configmap page-1');
     await bed.waitUntilStored();
-    expect(await bed.run('revert', '--since', since, '--until', until, '-n', 'period', '--yes')).toMatchObject({
+    expect(
+      await bed.run('revert', '--since', since, '--until', until, '-n', 'period', '--yes'),
+    ).toMatchObject({
       code: 0,
       stderr: expect.stringMatching(/\nNext: check that the application works\.\n$/) as string,
     });
-    expect(await kubectl('get configmap page-0 page-1 --ignore-not-found -o name')).toBe('configmap/page-0\n');
+    expect(await kubectl('get configmap page-0 page-1 --ignore-not-found -o name')).toBe(
+      'configmap/page-0\n',
+    );
     await bed.stopFollower();
   });
 

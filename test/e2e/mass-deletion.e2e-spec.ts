@@ -100,7 +100,15 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
     const isOpen = async (): Promise<boolean> =>
       (await run('status', '--json')).stdout.includes('etcd.mass-deletion');
 
-    const some = await run('write-back', 'latest', '/apisix/routes/1', '--prefix', '--revision', '2', '--yes');
+    const some = await run(
+      'write-back',
+      'latest',
+      '/apisix/routes/1',
+      '--prefix',
+      '--revision',
+      '2',
+      '--yes',
+    );
     expect([some.code, await isOpen()]).toEqual([0, true]);
     await etcd.etcdctl(['del', '--prefix', '/apisix/']);
     const all = await runPrinted(remedy, 0, '--yes');

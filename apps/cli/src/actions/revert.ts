@@ -180,7 +180,8 @@ async function printBursts(history: History, invocation: RevertInvocation): Prom
   report.answer({ bursts: documents }, () =>
     documents.map(({ time, summary, command }) => `${formatTime(time)}  ${summary}\n  ${command}`).join('\n'),
   );
-  if (total > 0) report.note('Next: run the command below the mistake. It shows a plan, and asks before it writes.');
+  if (total > 0)
+    report.note('Next: run the command below the mistake. It shows a plan, and asks before it writes.');
   return 0;
 }
 

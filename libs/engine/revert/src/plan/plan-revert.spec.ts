@@ -15,7 +15,7 @@ function build(
   metadata: JsonObject = {},
   spec: JsonObject = {},
 ): JsonObject {
-  const namespace = kind === 'PersistentVolume' ? {} : { namespace: 'shop' };
+  const namespace: JsonObject = kind === 'PersistentVolume' ? {} : { namespace: 'shop' };
   return { apiVersion: 'v1', kind, metadata: { name, uid: name, ...namespace, ...metadata }, spec };
 }
 

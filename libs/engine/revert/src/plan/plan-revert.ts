@@ -119,7 +119,9 @@ function findGitOpsTool(object: JsonObject | undefined): string | undefined {
   );
   const isArgo = names.some((name) => /^argocd\.argoproj\.io\/(tracking-id|instance)$/.test(name));
   if (isArgo || hasManager(object, (name) => name.startsWith('argocd'))) return 'Argo CD';
-  return names.some((name) => /^(kustomize|helm)\.toolkit\.fluxcd\.io\/name$/.test(name)) ? 'Flux' : undefined;
+  return names.some((name) => /^(kustomize|helm)\.toolkit\.fluxcd\.io\/name$/.test(name))
+    ? 'Flux'
+    : undefined;
 }
 
 function findController(object: JsonObject | undefined): string | undefined {
