@@ -22,6 +22,7 @@ export const exportOptions = {
   namespace: listOption('NAME', 'only the objects of these Kubernetes namespaces', undefined, {
     letter: 'n',
     commas: true,
+    narrows: true,
   }),
   ...selectionOptions,
   encryptionConfig,

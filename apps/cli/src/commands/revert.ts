@@ -11,7 +11,7 @@ import { duration, pastTime } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { manifestOptions, objectOptions } from './get.ts';
 
-const LIST = { commas: true, commandLineOnly: true } as const;
+const LIST = { commas: true, narrows: true, commandLineOnly: true } as const;
 
 export const revertOptions = {
   since: valueOption(

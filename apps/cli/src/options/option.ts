@@ -49,6 +49,8 @@ export interface Option<T> {
    * space. A list in an environment variable is always split at commas.
    */
   readonly commas: boolean;
+  /** The list narrows a selection, so an empty value, as from an unset shell variable, must not select everything. */
+  readonly narrows?: boolean;
   /**
    * @throws Error whose message continues a sentence that starts with the option, such as "is not a number"
    */
@@ -109,7 +111,7 @@ export function listOption<T = string>(
   placeholder: string,
   description: string,
   parse: (text: string) => T = parseNonEmptyText as (text: string) => T,
-  { commas: allowsCommaSeparatedItems = false, ...extraSettings }: Extra & { readonly commas?: boolean } = {},
+  { commas: allowsCommaSeparatedItems = false, narrows = false, ...extraSettings }: Extra & { readonly commas?: boolean; readonly narrows?: boolean } = {},
 ): Option<readonly T[]> {
   return {
     ...buildCommonFields(description, extraSettings),
@@ -117,6 +119,7 @@ export function listOption<T = string>(
     placeholder,
     parse,
     commas: allowsCommaSeparatedItems,
+    narrows,
     fallback: [],
   };
 }

@@ -82,6 +82,8 @@ function readFromCommandLine(name: string, option: Option<unknown>, raw: unknown
   if (option.kind === 'value')
     return { value: parseValue([raw as string | string[]].flat().at(-1)!), source };
   const rawListValues = raw as readonly string[];
+  if (option.narrows === true && rawListValues.some((text) => splitListValue(text, option).length === 0))
+    throw new UsageError(`${toFlagName(name)} is empty.`, 'Omit the option to select everything.');
   return {
     value: (option.commas
       ? rawListValues.flatMap((text) => splitListValue(text, option))

@@ -5,11 +5,13 @@ import { parseLabel } from './value-parsers.ts';
 export const selectionOptions = {
   kind: listOption('KIND', 'only objects of these kinds, such as deployments', undefined, {
     commas: true,
+    narrows: true,
     commandLineOnly: true,
   }),
   label: listOption('KEY=VALUE', 'only objects that have these labels', parseLabel, {
     letter: 'l',
     commas: true,
+    narrows: true,
     commandLineOnly: true,
   }),
 } as const;
