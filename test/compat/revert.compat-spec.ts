@@ -102,6 +102,7 @@ await describeWith(requireRevertTools(), 'revert', (tools) => {
     expect(await bed.run(...words, '-l', 'team=a', '--yes')).toMatchObject({
       code: 5,
       stdout: expect.stringMatching(/secrets tenant\/db: .*forbidden/) as string,
+      stderr: expect.stringMatching(/warning: the backup ends at .* this plan lacks the rest/) as string,
     });
     expect(await kubectl('get configmaps,secrets -l team -o name')).toBe('configmap/a\n');
     await bed.stopFollower();

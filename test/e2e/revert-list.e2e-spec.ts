@@ -67,7 +67,7 @@ await describeWith(requireEtcd(), 'the list of bursts', () => {
   });
   afterAll(() => Promise.all([etcd.stop(), at.remove()]));
 
-  const [DELETION, CHANGE] = ['1 configmaps deleted in shop', '1 configmaps changed in blog, data.text'];
+  const [DELETION, CHANGE] = ['configmap web deleted in shop', 'configmap web changed in blog, data.text'];
 
   it('has the period that --list gets with --since and --until, and needs no cluster', async () => {
     expect(await list('--list', '--since', start)).toEqual([DELETION, CHANGE]);
@@ -79,11 +79,12 @@ await describeWith(requireEtcd(), 'the list of bursts', () => {
     expect(await list('--until', between)).toEqual([DELETION]);
   });
 
-  it('refuses options that contradict each other', async () => {
+  it('refuses options that contradict each other or are empty', async () => {
     for (const [words, message] of [
       [['--since', between, '--until', start], '--since must be before --until'],
       [['5..7', '--until', between], 'cannot be combined'],
       [['--list', '--since', start, '-n', 'shop'], 'not the list'],
+      ...['--namespace', '--kind', '--name', '--label'].map((flag) => [['5..7', flag, ''], `${flag} is empty`] as const),
     ] as const)
       expect(await run('revert', ...words)).toMatchObject({
         code: 2,

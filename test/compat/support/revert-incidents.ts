@@ -236,7 +236,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     title: 'a deleted claim that a pod still uses',
     namespace: 'orders',
-    found: { burst: /1 persistentvolumeclaims deleted in orders/ },
+    found: { burst: /persistentvolumeclaim data deleted in orders/ },
     async deploy(scene) {
       disk = await mkdtemp('/tmp/etcd-kloset-volume-');
       await writeFile(`${disk}/table`, 'orders');
@@ -274,7 +274,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     title: 'a deleted claim whose volume was erased',
     namespace: 'cache',
-    found: { burst: /1 persistentvolumeclaims.* deleted in cache/ },
+    found: { burst: /persistentvolumeclaim data.* deleted in cache/ },
     async deploy(scene) {
       disk = await mkdtemp('/tmp/etcd-kloset-volume-');
       await scene.kubectl('apply', buildVolume('erased', disk, 'Delete'), buildClaim('data'));
@@ -346,7 +346,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     title: 'a deleted token, a running Job, and a Service whose address was given away',
     namespace: 'ci',
-    found: { burst: /1 services.* deleted in ci/ },
+    found: { burst: /service web.* deleted in ci/ },
     async deploy({ bed, kubectl }) {
       const annotations = { 'kubernetes.io/service-account.name': 'default' };
       const token = buildObject(
@@ -402,7 +402,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     title: 'a deletion between two snapshots, without a change log',
     namespace: 'plain',
-    found: { burst: /2 configmaps, 1 deployments deleted in plain/ },
+    found: { burst: /2 configmaps, deployment web deleted in plain/ },
     hasChangeLog: false,
     deploy: ({ kubectl }) => kubectl('apply', buildDeployment('web', 1), ...buildConfigMaps(2)),
     async mistake({ bed, kubectl }) {

@@ -216,6 +216,10 @@ async function planAndWrite(
     revisionBefore: period.from,
   });
   let result: Revert = { api, period, incidentChanges, plan, isTerminal: report.isTerminal };
+  if (period.endOfBackup !== undefined && options.until === undefined)
+    report.warn(
+      `the backup ends at ${formatTime(period.endOfBackup.toISOString())}. If the mistake went on after that, this plan lacks the rest`,
+    );
   plan.warnings.forEach(report.warn);
   const isDryRun = options.dryRun === true;
   if (!isDryRun && hasWrites(plan)) {

@@ -31,7 +31,7 @@ export const manifestOptions = {
     'anew',
     listOption(
       'WHAT',
-      'let Kubernetes assign new `volumes` (claims start empty) or new `addresses` (services) when the manifests are applied',
+      'let Kubernetes assign new `volumes` (claims start empty) or new `addresses` (services)',
       (text): Recreatable => {
         const match = RECREATABLE.find((each) => each === text);
         if (match === undefined) throw new Error(`is not one of: ${RECREATABLE.join(', ')}`);

@@ -1,6 +1,6 @@
 /* Groups the changes of a period into bursts, from which a user chooses the incident. */
 import { type CommandOptions, formatCountWithNoun, formatCount, suggestCommand } from '@etcd-kloset/errors';
-import { type ObjectKey } from '@etcd-kloset/kubernetes';
+import { getStringAtPath, type ObjectKey } from '@etcd-kloset/kubernetes';
 import { findWriter } from '../objects/field-managers.ts';
 import { formatObjectName, formatResource } from '../objects/object-fields.ts';
 import { type ChangeType, classifyChange, isRoutineChange } from './classify-change.ts';
@@ -12,9 +12,12 @@ import {
   type StoredObject,
   type Version,
 } from './history.ts';
+import { MAX_PAUSE_MS } from './period.ts';
 
 interface BurstChange {
   readonly place: ObjectKey;
+  /** Empty if the object cannot be read. */
+  readonly kind: string;
   readonly type: ChangeType;
   readonly fields: readonly string[];
 }
@@ -37,7 +40,6 @@ interface Write extends BurstChange {
   readonly manager: string | undefined;
 }
 
-const MAX_PAUSE_MS = 30_000;
 const MAX_BURSTS = 20;
 /** One second, and a margin for the delay with which the follower receives a write. */
 const REPEAT_MS = 3000;
@@ -72,7 +74,8 @@ export async function listBursts({
           previous?.key === key &&
           +period.findWriteTime(revision) - +period.findWriteTime(previous.revision) <= REPEAT_MS;
         const manager = write.manager ?? (isRepeated ? previous.manager : undefined);
-        writes.push({ key, place, revision, ...write, manager });
+        const object = objects.get(versions[index])?.object ?? objects.get(versions[index - 1])?.object;
+        writes.push({ key, place, kind: getStringAtPath(object, 'kind'), revision, ...write, manager });
       }
     }
   }
@@ -97,6 +100,7 @@ export async function listBursts({
     manager: group[0]!.manager,
     changes: Array.from(Map.groupBy(group, ({ key }) => key).values(), (ofObject) => ({
       place: ofObject[0]!.place,
+      kind: ofObject[0]!.kind,
       type: ofObject[0]!.type,
       fields: [...new Set(ofObject.flatMap(({ fields }) => fields))],
     })),
@@ -132,6 +136,19 @@ function describeWrite(
 
 const MAX_LISTED = 3;
 
+/** The deletion of such an object explains the other deletions, so a summary names it first. */
+function isContainer({ kind }: BurstChange): boolean {
+  return kind === 'Namespace' || kind === 'CustomResourceDefinition';
+}
+
+/** Such as `56 deployments`, or `deployment web` for a single object. */
+function describeObjects(ofResource: readonly BurstChange[]): string {
+  const { place, kind } = ofResource[0]!;
+  return ofResource.length === 1
+    ? `${kind.toLowerCase() || formatResource(place)} ${place.name!}`
+    : `${formatCount(ofResource.length)} ${formatResource(place)}`;
+}
+
 /** Such as `56 deployments changed in 4 namespaces, spec.replicas, by argocd-controller`. */
 function describeBurst({ changes, manager }: Burst): string {
   const byFrequency = (names: readonly string[]): [string, number][] =>
@@ -143,11 +160,10 @@ function describeBurst({ changes, manager }: Burst): string {
   const countsText = Array.from(
     Map.groupBy(changes, ({ type }) => type),
     ([type, ofType]) => {
-      const counts = byFrequency(ofType.map(({ place }) => formatResource(place)));
-      return `${formatList(
-        counts.map(([resource, count]) => `${formatCount(count)} ${resource}`),
-        ', ',
-      )} ${type}`;
+      const byResource = [...Map.groupBy(ofType, ({ place }) => formatResource(place)).values()].sort(
+        (a, b) => +isContainer(b[0]!) - +isContainer(a[0]!) || b.length - a.length,
+      );
+      return `${formatList(byResource.map(describeObjects), ', ')} ${type}`;
     },
   ).join(' and ');
   const namespaces = [...new Set(changes.flatMap(({ place }) => place.namespace ?? []))];

@@ -20,8 +20,13 @@ export interface Period {
   readonly findWriteTime: (revision: number) => Date;
   /** Set for an alert, whose incident has only the deletions of the period. Cluster-wide objects always belong to it. */
   readonly deletions?: { readonly includesNamespace: (name: string) => boolean } | undefined;
+  /** The time of the newest stored write, if it follows the period so closely that the incident may have continued. */
+  readonly endOfBackup: Date | undefined;
   readonly warnings: readonly string[];
 }
+
+/** Writes that follow each other within this time belong to one burst. */
+export const MAX_PAUSE_MS = 30_000;
 
 /** Without `since`, the period is the last hour that the backup has. */
 type PeriodRequest =
@@ -118,7 +123,11 @@ function openTimeline(catalog: RestorePointCatalog) {
       const missing = [from, to].find(
         (revision) => !ranges.some((each) => each.from <= revision && revision <= each.to),
       );
-      if (missing === undefined) return { from, to, ranges, findWriteTime, warnings: [] };
+      if (missing === undefined) {
+        const end = findWriteTime(last);
+        const endOfBackup = +end - +findWriteTime(to) <= MAX_PAUSE_MS ? end : undefined;
+        return { from, to, ranges, findWriteTime, endOfBackup, warnings: [] };
+      }
       throw new RevertError('revert.not-stored', `the backup does not have revision ${missing}`, {
         advice:
           missing > last
