@@ -84,14 +84,25 @@ describe('revert on a kubeadm cluster', () => {
     const bindings = await readBindings();
 
     await cluster.kubectl('delete namespace shop --wait=false');
-    await waitFor('the end of the namespace', async () => (await cluster.kubectl('get namespace shop --ignore-not-found')) === '');
+    await waitFor(
+      'the end of the namespace',
+      async () => (await cluster.kubectl('get namespace shop --ignore-not-found')) === '',
+    );
     await expect(download('orders')).rejects.toThrow('curl');
     const readStatus = async () => JSON.parse((await backups.run('status --json')).stdout) as Status;
-    const readAlerts = async () => (await readStatus()).problems.filter(({ code }) => code === 'etcd.mass-deletion');
-    const revision = Number(await cluster.kubectl("create namespace later -o 'jsonpath={.metadata.resourceVersion}'"));
-    await waitFor('the change log', async () => ((await readStatus()).clusters[0].followed?.revision ?? 0) >= revision);
+    const readAlerts = async () =>
+      (await readStatus()).problems.filter(({ code }) => code === 'etcd.mass-deletion');
+    const revision = Number(
+      await cluster.kubectl("create namespace later -o 'jsonpath={.metadata.resourceVersion}'"),
+    );
+    await waitFor(
+      'the change log',
+      async () => ((await readStatus()).clusters[0].followed?.revision ?? 0) >= revision,
+    );
     const alerts = await readAlerts();
-    expect(alerts).toMatchObject([{ cause: expect.stringContaining('namespace shop was deleted') as string }]);
+    expect(alerts).toMatchObject([
+      { cause: expect.stringContaining('namespace shop was deleted') as string },
+    ]);
 
     const [command] = /etcd-kloset revert .*/.exec(alerts[0]!.remedy)!;
     const { code, stdout, stderr } = await backups.script(`${command} --yes`);

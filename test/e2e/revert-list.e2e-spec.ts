@@ -84,7 +84,9 @@ await describeWith(requireEtcd(), 'the list of bursts', () => {
       [['--since', between, '--until', start], '--since must be before --until'],
       [['5..7', '--until', between], 'cannot be combined'],
       [['--list', '--since', start, '-n', 'shop'], 'not the list'],
-      ...['--namespace', '--kind', '--name', '--label'].map((flag) => [['5..7', flag, ''], `${flag} is empty`] as const),
+      ...['--namespace', '--kind', '--name', '--label'].map(
+        (flag) => [['5..7', flag, ''], `${flag} is empty`] as const,
+      ),
     ] as const)
       expect(await run('revert', ...words)).toMatchObject({
         code: 2,

@@ -111,7 +111,11 @@ export function listOption<T = string>(
   placeholder: string,
   description: string,
   parse: (text: string) => T = parseNonEmptyText as (text: string) => T,
-  { commas: allowsCommaSeparatedItems = false, narrows = false, ...extraSettings }: Extra & { readonly commas?: boolean; readonly narrows?: boolean } = {},
+  {
+    commas: allowsCommaSeparatedItems = false,
+    narrows = false,
+    ...extraSettings
+  }: Extra & { readonly commas?: boolean; readonly narrows?: boolean } = {},
 ): Option<readonly T[]> {
   return {
     ...buildCommonFields(description, extraSettings),
