@@ -122,7 +122,7 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
     );
     expect([code, output]).toEqual([
       1,
-      expect.stringMatching(`this cluster is serving[^]*--revision ${mistake} `),
+      expect.stringMatching(`this cluster is serving[^]*--revision ${mistake}\\s`),
     ]);
   });
 

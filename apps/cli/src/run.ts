@@ -1,6 +1,5 @@
 import { type Readable } from 'node:stream';
 import { createInterface } from 'node:readline/promises';
-import { escapeForTerminal } from '@etcd-kloset/errors';
 import { type Command } from 'commander';
 import { allCommands, getFailureExitCode } from './commands/all-commands.ts';
 import { type CommandDefinition } from './commands/command.ts';
@@ -16,8 +15,9 @@ import {
   normalizeBooleanFlags,
 } from './options/resolve-options.ts';
 import { exitCodeForError, formatFailure } from './output/failure.ts';
-import { createEscapingWriter } from './output/escaping-writer.ts';
+import { createEscapingWriter, prepareMessage } from './output/escaping-writer.ts';
 import { createReporter } from './output/report.ts';
+import { measureTerminal } from './output/terminal/fit-text.ts';
 import { buildProgram, CommanderError, isHelpOrVersion } from './program.ts';
 import type { RememberedOptions } from './remembered/remembered-options.ts';
 import { UsageError } from './usage-error.ts';
@@ -26,7 +26,7 @@ import { PROGRAM } from './version.ts';
 export interface Host {
   /** Answers to questions, or the data for `import -`. Default: there is no input. */
   readonly stdin?: Readable & { readonly isTTY?: boolean };
-  readonly stdout: NodeJS.WritableStream;
+  readonly stdout: NodeJS.WritableStream & { readonly isTTY?: boolean; readonly columns?: number };
   readonly stderr: NodeJS.WritableStream & { readonly isTTY?: boolean; readonly columns?: number };
   readonly environment: Environment;
   readonly signal: AbortSignal;
@@ -48,9 +48,9 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
   let getFailureAdvice: (() => string) | undefined;
   host.beforeForcedExit?.(() => reportFailure(signal.reason));
   const parserOutput = {
-    writeOut: stdoutWriter.write,
-    writeErr: stderrWriter.write,
-    columns: stderr.columns,
+    writeOut: stdoutWriter.writeMessage,
+    writeErr: stderrWriter.writeMessage,
+    columns: measureTerminal(stdout)?.text ?? stderr.columns,
   };
   const runAction = async (
     definition: CommandDefinition,
@@ -122,7 +122,8 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
   function reportFailure(thrown: unknown): number {
     // An interrupted operation may fail with an error of its own. The interruption is reported instead.
     const error: unknown = signal.reason instanceof Interrupted ? signal.reason : thrown;
-    stderrWriter.write(formatFailure(error, isJsonOutput, getFailureAdvice?.()));
+    const write = isJsonOutput ? stderrWriter.write : stderrWriter.writeMessage;
+    write(formatFailure(error, isJsonOutput, getFailureAdvice?.()));
     const errorExitCode = exitCodeForError(error);
     return errorExitCode === 1 ? getFailureExitCode(words) : errorExitCode;
   }
@@ -171,7 +172,7 @@ function createPrompt({ stdin, stderr, signal }: Host): ((question: string) => P
     // readline intercepts ^C during a prompt, so the signal is raised again.
     lineReader.once('SIGINT', () => process.kill(process.pid, 'SIGINT'));
     try {
-      return await Promise.race([lineReader.question(escapeForTerminal(question), { signal }), endOfInput]);
+      return await Promise.race([lineReader.question(prepareMessage(question, stderr), { signal }), endOfInput]);
     } finally {
       lineReader.close();
     }

@@ -59,7 +59,7 @@ export function readSheetCommands(sheet: string, step: number): string[] {
 
 /**
  * Runs a script in a terminal, and types an answer whenever its output ends with one of the questions. The result's
- * `stdout` is the whole transcript. An unexpected question ends in a timeout.
+ * `stdout` is the whole transcript. An unexpected question ends in a timeout. No line is wrapped.
  */
 export async function runInTerminal(
   host: Host,
@@ -71,7 +71,7 @@ export async function runInTerminal(
     ([question, answer]) => `*'${question}') echo '${answer}' >&3; sleep 2 ;;`,
   );
   return host.trySh(`rm -f keyboard; mkfifo keyboard; : >screen
-    TERM=dumb timeout 600 script -qefc 'bash -e /root/typed.sh' /dev/null <keyboard >screen & pid=$!; exec 3>keyboard
+    TERM=dumb COLUMNS=5000 timeout 600 script -qefc 'bash -e /root/typed.sh' /dev/null <keyboard >screen & pid=$!; exec 3>keyboard
     while kill -0 $pid 2>/dev/null; do case $(tail -n 1 screen | tail -c 80) in ${cases.join(' ')} esac; sleep 0.2; done
     wait $pid; code=$?; tr -d '\\r' <screen; exit $code`);
 }

@@ -15,12 +15,13 @@ export const TERMINAL: Prerequisite = { program: 'script' };
 export async function runInTerminal(
   args: readonly string[],
   env: NodeJS.ProcessEnv,
-  dialogue: readonly (readonly [prompt: string, answer: string])[],
+  dialogue: readonly (readonly [prompt: string, answer: string])[] = [],
+  columns = 100,
 ): Promise<{ code: number | null; output: string }> {
   const command = [process.execPath, PROGRAM, ...args]
     .map((word) => `'${word.replaceAll("'", "'\\''")}'`)
     .join(' ');
-  const child = spawn('script', ['--quiet', '--return', '--command', command, '/dev/null'], {
+  const child = spawn('script', ['--quiet', '--return', '--command', `stty cols ${columns} rows 50; ${command}`, '/dev/null'], {
     env: { XDG_STATE_HOME: process.env['XDG_STATE_HOME'], ...env },
     stdio: ['pipe', 'pipe', 'inherit'],
   });

@@ -64,6 +64,18 @@ describe('the advice for a damaged store', () => {
   });
 
   it('is empty if the message of the problem already has advice', () => {
-    expect(stepsFor({ problem: 'overwritten' })).toBe('');
+    expect(stepsFor({ problem: 'endangered' })).toBe('');
+  });
+
+  it('recommends --undelete once, and after tampering only for a mistake', () => {
+    const problems = [problem({ problem: 'overwritten' }), problem({ problem: 'deleted' })];
+    expect(listRepairSteps({ problems, noted: [] }, '/srv/it', true)).toEqual([
+      'Restore the objects from their older versions: etcd-kloset check --store /srv/it --undelete',
+    ]);
+    const tampered = { problems: [...problems, problem({})], noted: [], tamperedSince: new Date(0) };
+    expect(listRepairSteps(tampered, '/srv/it', true)).toEqual([
+      expect.stringMatching(/^Revoke .* --as-of and a time before 1970/),
+      expect.stringMatching(/^Only if your own team .* --undelete$/),
+    ]);
   });
 });

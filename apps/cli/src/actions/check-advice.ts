@@ -8,8 +8,6 @@ import { PROGRAM } from '../version.ts';
 const STORED_AGAIN: ReadonlySet<string> = new Set(['chunk', 'table', 'config']);
 /** Problems whose own message already includes the advice. */
 const HAS_OWN_ADVICE: ReadonlySet<string> = new Set([
-  'overwritten',
-  'deleted',
   'copied',
   'endangered',
   'newer-format',
@@ -24,6 +22,25 @@ const HAS_OWN_ADVICE: ReadonlySet<string> = new Set([
  * @param isDamageRecorded whether the check recorded the damage in the store, which needs a key
  */
 export function listRepairSteps(
+  { problems, noted, putBack = [], tamperedSince }: Pick<CheckResult, 'problems' | 'noted'> & Partial<CheckResult>,
+  store: string,
+  isDamageRecorded: boolean,
+): string[] {
+  const { undeletable = [], other = [] } = Object.groupBy(problems, ({ problem }) =>
+    problem === 'overwritten' || problem === 'deleted' ? 'undeletable' : 'other',
+  );
+  const steps = listStepsForDamage({ problems: other, noted }, store, isDamageRecorded);
+  if (undeletable.length === 0 || putBack.length > 0) return steps;
+  const undeleteCommand = `${buildCommandForStore('check', store)} --undelete`;
+  if (tamperedSince === undefined) return [`Restore the objects from their older versions: ${undeleteCommand}`, ...steps];
+  // Backups and repairs would write into a store that an intruder may control.
+  return [
+    `Revoke the hosts' access key, and follow "After an intrusion" in the manual. It recovers with --as-of and a time before ${tamperedSince.toISOString()}.`,
+    `Only if your own team changed these objects, restore them instead: ${undeleteCommand}`,
+  ];
+}
+
+function listStepsForDamage(
   { problems, noted: recordedCorruptDigests }: Pick<CheckResult, 'problems' | 'noted'>,
   store: string,
   isDamageRecorded: boolean,

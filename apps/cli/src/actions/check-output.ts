@@ -1,11 +1,8 @@
-import { type CheckProblem, type CheckResult, isIndexId, parseObjectName } from '@etcd-kloset/kloset';
+import { type CheckResult } from '@etcd-kloset/kloset';
 import { formatBytes, formatCountWithNoun } from '../output/format.ts';
 import { type LocksDocument, formatLocks } from '../store/object-locks.ts';
 import { type ServerDocument, formatServerCapabilities } from '../store/with-storage.ts';
-import { formatProblemLabel } from './check-advice.ts';
-
-/** Maps cluster ids (folder names) to cluster names. */
-export type ClusterNames = ReadonlyMap<string, string>;
+import { type ClusterNames, listEachProblem, listProblemGroups } from './check-problem-lines.ts';
 
 /**
  * Says whether the problems prevent a restore. A damaged object does not prevent one while an older version or a copy
@@ -67,12 +64,14 @@ export function formatCheckResult(
   result: CheckResult,
   names: ClusterNames,
   {
+    isTerminal,
     readData,
     withKey: wasCheckedWithKey,
     locks: objectLockStatus,
     next: repairSteps,
     server: serverCapabilities,
   }: {
+    readonly isTerminal: boolean;
     readonly readData: boolean;
     readonly withKey: boolean;
     readonly locks: LocksDocument;
@@ -103,14 +102,7 @@ export function formatCheckResult(
       ? `${checkedObjectsPhrase} (with a key)`
       : `${checkedObjectsPhrase} (without a key)`;
   return [
-    ...problems.flatMap(({ object: objectName, problem: problemType, message, neededBy, cluster }) => [
-      `${formatProblemLabel(problemType)}: ${objectName}${formatClusterSuffix(cluster, names)}`,
-      `  ${stripObjectName(message, objectName)}`,
-      ...(problemType === 'endangered' ||
-      (neededBy.length === 0 && ['deleted', 'overwritten'].includes(problemType))
-        ? []
-        : [`  ${describeWhatNeedsObject(objectName, neededBy)}`]),
-    ]),
+    ...(isTerminal ? listProblemGroups : listEachProblem)(problems, names),
     `checked ${checkScopePhrase}: ${formatCountWithNoun(objectCount, 'object')}, ${formatBytes(bytes)}, ${formatCountWithNoun(snapshots, 'snapshot')} of ${formatCountWithNoun(clusters, 'cluster')}`,
     ...(listedOnlyTotals.objects === 0
       ? []
@@ -162,15 +154,6 @@ export function formatCheckResult(
   ].join('\n');
 }
 
-function describeWhatNeedsObject(objectName: string, dependentSnapshotIds: readonly string[]): string {
-  if (dependentSnapshotIds.length > 0) return `needed by ${dependentSnapshotIds.join(', ')}`;
-  const { kind, id } = parseObjectName(objectName);
-  if (kind !== 'followed') return 'no snapshot needs it';
-  return isIndexId(id)
-    ? 'it is an index, so no revision is lost'
-    : 'no snapshot needs it; the plan of `repair` shows whether revisions are lost';
-}
-
 function formatColdObjects({ objects: objectCount, bytes, snapshots }: CheckResult['frozen']): string[] {
   if (objectCount === 0) return [];
   return [
@@ -180,15 +163,4 @@ function formatColdObjects({ objects: objectCount, bytes, snapshots }: CheckResu
         : `; ${formatCountWithNoun(snapshots, 'snapshot')} could therefore not be fully verified`),
     'to read them too, add --thaw standard; --thaw-plan shows the cost',
   ];
-}
-
-function formatClusterSuffix(cluster: string | undefined, names: ClusterNames): string {
-  const name = cluster === undefined ? undefined : names.get(cluster);
-  return name === undefined || name === cluster ? '' : ` (of ${name})`;
-}
-
-/** Removes the object's name from a message, because the line above already shows it. */
-function stripObjectName(message: CheckProblem['message'], objectName: string): string {
-  if (!message.startsWith(`${objectName} is `)) return message;
-  return message.slice(objectName.length + ' is '.length).replace(/^damaged: /, '');
 }

@@ -25,7 +25,8 @@ import { UsageError } from '../usage-error.ts';
 import { showLastChecks } from './check-show-saved-reports.ts';
 import { listRepairSteps } from './check-advice.ts';
 import { describeChangeLogResult, verifyChangeLogs } from './check-change-log.ts';
-import { type ClusterNames, describeImpact, formatCheckResult, toCheckDocument } from './check-output.ts';
+import { describeImpact, formatCheckResult, toCheckDocument } from './check-output.ts';
+import { type ClusterNames } from './check-problem-lines.ts';
 
 type CheckInvocation = Invocation<typeof checkOptions>;
 
@@ -112,6 +113,7 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
     () =>
       [
         formatCheckResult(result, clusterNamesById, {
+          isTerminal: report.isTerminal,
           readData,
           withKey: wasCheckedWithKey,
           locks: objectLockStatus,
@@ -122,7 +124,8 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
       ].join('\n'),
   );
   if (result.sound) return isIntact ? 0 : 1;
-  if (!report.json) {
+  // In a terminal, the result itself is visible, and ends with the next step.
+  if (!report.json && !report.isTerminal) {
     report.warn(
       `${formatCountWithNoun(result.problems.length, 'problem')} in the store: ${describeImpact(result)}`,
     );

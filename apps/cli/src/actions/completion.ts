@@ -7,11 +7,12 @@ import { UsageError } from '../usage-error.ts';
 
 const SHELLS = { bash: buildBashCompletion, zsh: buildZshCompletion, fish: buildFishCompletion } as const;
 
-export const printCompletionScript: Action<typeof completionOptions> = ({ arguments: [shell], report }) => {
+export const printCompletionScript: Action<typeof completionOptions> = async ({ arguments: [shell], report }) => {
   if (shell === undefined || !Object.hasOwn(SHELLS, shell)) {
     throw new UsageError(`There is no completion for ${JSON.stringify(shell)}.`, 'Give bash, zsh or fish.');
   }
   const script = SHELLS[shell as keyof typeof SHELLS](listCommandsForCompletion(shownCommands));
-  report.answer({ shell, script }, () => script);
-  return Promise.resolve(0);
+  if (report.json) report.answer({ shell, script }, () => '');
+  else await report.printFormattedPieces([`${script}\n`]);
+  return 0;
 };

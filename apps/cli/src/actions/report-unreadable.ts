@@ -4,12 +4,14 @@ import { type ExitCode } from '../commands/command.ts';
 import { formatCountWithNoun } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 
+const MAX_NAMED_IN_TERMINAL = 3;
+
 /** Warns about each unreadable snapshot record, and returns exit code 1 if there are any. */
 export function warnOfUnreadableSnapshots(
   unreadable: readonly Pick<UnreadableSnapshot, 'id' | 'error'>[],
   report: Report,
 ): ExitCode {
-  for (const { id, error } of unreadable)
+  for (const { id, error } of report.isTerminal ? unreadable.slice(0, MAX_NAMED_IN_TERMINAL) : unreadable)
     report.warn(`snapshot ${id} cannot be read: ${describeError(error)}`);
   if (unreadable.length === 0) return 0;
   report.warn(

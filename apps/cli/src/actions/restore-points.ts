@@ -14,7 +14,7 @@ import { type Action } from '../commands/command.ts';
 import { type restorePointsOptions } from '../commands/restore-points.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
 import { formatCount, formatTime, formatCountWithNoun } from '../output/format.ts';
-import { formatTable } from '../output/table.ts';
+import { formatTable, formatTableWithin } from '../output/table.ts';
 import { parsePrefixArgument } from '../store/prefix-argument.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
@@ -153,7 +153,9 @@ function describeLargestDeletion(changes: readonly PrefixChanges[]): string {
 
 function printRestorableRanges(ranges: readonly RestorePoints[], { report }: RestorePointsInvocation): void {
   const formatRows = (): string =>
-    formatTable(
+    formatTableWithin(
+      report.tableWidth,
+      ['SNAPSHOTS', 'VERIFIED UP TO', 'LAST SNAPSHOT'],
       [
         { title: 'CLUSTER' },
         { title: 'TIMELINE' },

@@ -9,7 +9,7 @@ import { type snapshotsOptions } from '../commands/snapshots.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
 import { toSnapshotDocument } from '../output/snapshot-json.ts';
 import { formatBytes, formatCount, formatTime } from '../output/format.ts';
-import { formatTable } from '../output/table.ts';
+import { formatTableWithin } from '../output/table.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { printStoreSizes } from './stats.ts';
@@ -58,15 +58,17 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
       pinned: each.isPinned,
       incomplete: each.isIncomplete,
     })),
-    () => (matchingSnapshots.length === 0 ? '' : formatSnapshotTable(matchingSnapshots)),
+    () => (matchingSnapshots.length === 0 ? '' : formatSnapshotTable(matchingSnapshots, report.tableWidth)),
   );
   return warnOfUnreadableSnapshots(unreadable, report);
 };
 
-function formatSnapshotTable(snapshots: readonly ListedSnapshot[]): string {
+function formatSnapshotTable(snapshots: readonly ListedSnapshot[], width: number | undefined): string {
   const hasLabels = snapshots.some(({ summary: { labels } }) => Object.keys(labels).length > 0);
   const hasSnapshotFlags = snapshots.some((each) => formatSnapshotFlags(each) !== '');
-  return formatTable(
+  return formatTableWithin(
+    width,
+    ['NEW', 'ROWS', 'ADDED', 'STREAM'],
     [
       { title: 'SNAPSHOT' },
       { title: 'CLUSTER' },

@@ -34,6 +34,7 @@ import { formatTable } from '../output/table.ts';
 import { toStatusPolicy } from '../store/status-policy.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
+import { formatClustersForTerminal, formatProblemsForTerminal } from './status-terminal.ts';
 import { formatPrometheusMetrics, writeTextfile } from './status-textfile.ts';
 import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
 
@@ -52,6 +53,7 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
   if (options.acknowledgeDeletion !== undefined && cluster === undefined)
     throw new UsageError('--acknowledge-deletion needs --cluster.');
   const now = new Date();
+  const isForTerminal = report.isTerminal && !report.json;
   const healthPolicy: StatusOptions = {
     ...toStatusPolicy(options, now),
     withoutPolicy: isHostOfSetup(invocation.environment) ? { warnDrillAgeMs: DRILL_REMINDER_MS } : undefined,
@@ -75,7 +77,7 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
         problems: problemList.problems.map(toProblemDocument),
         clusters: clusters.map((state) => toClusterDocument(state, now)),
       },
-      () => (clusters.length === 0 ? '' : formatClusters(clusters, now)),
+      () => (clusters.length === 0 ? '' : (isForTerminal ? formatClustersForTerminal : formatClusters)(clusters, now)),
     );
     return isHealthy;
   };
@@ -122,6 +124,12 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     clusters.flatMap(({ unreadable }) => unreadable),
     report,
   );
+  if (isForTerminal) {
+    const isHealthy = printStatusAndCheckHealthy({ clusters, problemList });
+    const advise = (problem: Problem): string => unknownClusterAdvice ?? formatAdviceForTerminal(problem);
+    if (problemList.problems.length > 0) report.explain(`\n${formatProblemsForTerminal(problemList.problems, advise)}`);
+    return isHealthy ? 0 : 1;
+  }
   for (const problem of problemList.problems) {
     // Skip a warning that another problem caused. Its remedy, such as accepting the snapshot of an empty etcd, would
     // distract from fixing the root cause.
@@ -181,6 +189,16 @@ function formatAdvice(problem: Problem): string {
   ]
     .filter((sentence) => sentence !== undefined)
     .join(deletionCommands === undefined ? ' ' : '\n');
+}
+
+/** The restore comes before the hint, which is for the rarer case that the loss was intended. */
+function formatAdviceForTerminal(problem: Problem): string {
+  const recoveryCommand = formatRecoveryCommand(problem, problem.store);
+  if (recoveryCommand === undefined) return formatAdvice(problem);
+  const deletionCommands = formatDeletionCommands(problem, problem.store);
+  if (deletionCommands !== undefined) return `${problem.remedy}\n${deletionCommands}`;
+  const hint = problem.action && ACTION_HINTS[problem.action];
+  return [problem.remedy, formatRecoveryInstructions(recoveryCommand), ...(hint ? [hint] : [])].join('\n');
 }
 
 function toProblemDocument(problem: Problem) {

@@ -1,5 +1,6 @@
 import { styleText } from 'node:util';
 import { escapeForTerminal } from '@etcd-kloset/errors';
+import { fitText, measureTerminal } from './terminal/fit-text.ts';
 
 export type LineStyler = (line: string) => 'red' | 'green' | 'cyan' | 'bold' | undefined;
 
@@ -7,6 +8,8 @@ export type LineStyler = (line: string) => 'red' | 'green' | 'cyan' | 'bold' | u
 interface SafeWriter {
   /** @param styleOf chooses the colour of each line, on a terminal and unless NO_COLOR is set */
   readonly write: (text: string, styleOf?: LineStyler) => void;
+  /** Writes text for people, which is fitted to a terminal. A file or a pipe gets it unchanged. */
+  readonly writeMessage: (text: string) => void;
 }
 
 /**
@@ -19,7 +22,15 @@ export function createEscapingWriter(stream: NodeJS.WritableStream): SafeWriter 
       const printableText = escapeForTerminal(text);
       stream.write(styleOf === undefined ? printableText : applyStyles(printableText, styleOf, stream));
     },
+    writeMessage: (text) => stream.write(prepareMessage(text, stream)),
   };
+}
+
+/** Escapes a message, and fits it to the stream if that is a terminal. */
+export function prepareMessage(text: string, stream: NodeJS.WritableStream & { readonly isTTY?: boolean }): string {
+  const printableText = escapeForTerminal(text);
+  const widths = measureTerminal(stream);
+  return widths === undefined ? printableText : fitText(printableText, widths);
 }
 
 function applyStyles(text: string, styleOf: LineStyler, stream: NodeJS.WritableStream): string {

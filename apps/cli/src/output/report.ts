@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import type { Progress } from '@etcd-kloset/snapshot-io';
 import { indentContinuationLines, createEscapingWriter, type LineStyler } from './escaping-writer.ts';
 import { createBarDisplay, createLineDisplay, type ProgressDisplay } from './progress.ts';
+import { measureTerminal } from './terminal/fit-text.ts';
 
 /** The output of a command. Results go to standard output, and everything else to standard error. */
 export interface Report {
@@ -9,6 +10,8 @@ export interface Report {
   readonly json: boolean;
   /** Whether standard output is a terminal. */
   readonly isTerminal: boolean;
+  /** The room for a table, if standard output is a terminal. */
+  readonly tableWidth?: number | undefined;
   /** Prints an informational sentence. `--quiet` suppresses it. */
   readonly note: (sentence: string) => void;
   readonly warn: (sentence: string) => void;
@@ -75,7 +78,7 @@ export async function createReporter({
 }: ReportOptions): Promise<Report> {
   const [stdoutWriter, stderrWriter] = [createEscapingWriter(stdout), createEscapingWriter(stderr)];
   const writeStderrLine = (text: string): void => {
-    stderrWriter.write(`${text}\n`);
+    stderrWriter.writeMessage(`${text}\n`);
   };
   const progressDisplay = quiet ? undefined : await createProgressDisplay(stderr, writeStderrLine);
   const clearProgressAndPrint = (text: string): void => {
@@ -85,11 +88,12 @@ export async function createReporter({
   const printResult = (document: unknown, text: string): void => {
     progressDisplay?.end();
     if (json) stdoutWriter.write(`${JSON.stringify(document)}\n`);
-    else if (text !== '') stdoutWriter.write(`${text}\n`);
+    else if (text !== '') stdoutWriter.writeMessage(`${text}\n`);
   };
   return {
     json,
     isTerminal: stdout.isTTY === true,
+    tableWidth: measureTerminal(stdout)?.table,
     note: (sentence) => {
       if (!quiet) clearProgressAndPrint(indentContinuationLines(sentence));
     },

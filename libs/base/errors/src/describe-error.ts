@@ -18,7 +18,11 @@ export function describeError(error: unknown): string {
       currentError instanceof Error ? currentError.message : JSON.stringify(currentError),
     );
     dropRepeatedErrnoCode(chainMessages, text);
-    if (!chainMessages.some((part) => part.includes(text))) chainMessages.push(text);
+    const address = findAddressOfExplainedError(chainMessages.at(-1), text);
+    if (address !== undefined) {
+      const explanation = chainMessages.pop()!;
+      chainMessages.push(explanation.includes(address) ? explanation : explanation.replace(/(?=\.?$)/, ` (${address})`));
+    } else if (!chainMessages.some((part) => part.includes(text))) chainMessages.push(text);
   }
   const advice = isKlosetError(error) && error.advice !== undefined ? `\n${error.advice}` : '';
   // Remove the full stop from every message except the last.
@@ -26,6 +30,21 @@ export function describeError(error: unknown): string {
     .map((part, at) => (at < chainMessages.length - 1 ? part.replace(/\.$/, '') : part))
     .join(': ');
   return joinedMessages + advice;
+}
+
+/** The words with which our messages explain the network errors of Node. */
+const NETWORK_EXPLANATIONS: Readonly<Record<string, RegExp>> = {
+  ECONNREFUSED: /refuses connections/,
+  ENOTFOUND: /host name was not found/,
+  ETIMEDOUT: /did not answer in time/,
+  EHOSTUNREACH: /cannot be reached/,
+  ENETUNREACH: /cannot be reached/,
+};
+
+/** After such an explanation, a message like `connect ECONNREFUSED ADDRESS` adds only its address. */
+function findAddressOfExplainedError(explanation: string | undefined, message: string): string | undefined {
+  const [, code = '', address] = /^[a-z]+ (E[A-Z]+) (\S+)$/.exec(message) ?? [];
+  return NETWORK_EXPLANATIONS[code]?.test(explanation ?? '') === true ? address : undefined;
 }
 
 /**

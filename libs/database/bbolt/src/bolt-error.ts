@@ -48,14 +48,11 @@ export type BoltErrorCode =
 
 export class BoltError extends KlosetError<BoltErrorCode> {}
 
-/** Creates the error for a damaged file. Reading the file again would give the same result. */
+/** Creates the error for a damaged file. It has no advice, because only the caller knows what can replace the file. */
 export function damagedFileError(
   code: DamageErrorCode,
   message: string,
   context: ErrorContext = {},
 ): BoltError {
-  return new BoltError(code, message, {
-    advice: 'Use another copy of this file, or take a new snapshot.',
-    context,
-  });
+  return new BoltError(code, message, { context });
 }

@@ -27,6 +27,26 @@ interface Action {
 
 const DECISION_VERBS = { pin: 'pinned', unpin: 'unpinned', forget: 'forgot', unforget: 'restored' };
 
+/** An incident's id is its kind, a slash, and the snapshot, journal entry or minute in which it was seen. */
+const INCIDENT_NAMES = new Map([
+  ['deletion', 'the mass deletion of'],
+  ['key-loss', 'the loss of keys in the snapshot of'],
+  ['new-cluster', 'the new cluster after the snapshot of'],
+  ['follower', 'the end of continuous backup at'],
+  ['wrong-time', 'the snapshot with the future date'],
+  ['forgotten', 'the forgetting of snapshots, including that of'],
+  ['violation', 'the violation of the policy at'],
+  ['unreadable', 'the unreadable policy entry of'],
+]);
+
+/** An id of an unknown form stays as it is. */
+export function describeIncident(id: string): string {
+  const [kind = '', subject = ''] = id.split('/');
+  const name = INCIDENT_NAMES.get(kind);
+  const time = /^(\d{4})-?(\d\d)-?(\d\d)t(\d\d):?(\d\d)/i.exec(subject);
+  return name === undefined || time === null ? id : `${name} ${time.slice(1, 4).join('-')} ${time.slice(4).join(':')}Z`;
+}
+
 /** @throws StorageError */
 export async function readActions(
   cluster: Cluster,
@@ -50,7 +70,7 @@ export async function readActions(
     read(AGREEMENT_ENTRY, () => ({ action: 'policy', detail: 'settled the violations of the policy' })),
     read(CONFIRMATION_ENTRY, ({ incidents, rejected }) => ({
       action: 'policy',
-      detail: `${rejected === undefined ? 'confirmed' : 'reversed'} ${incidents.join(', ')}`,
+      detail: `${rejected === undefined ? 'confirmed' : 'reversed'} ${incidents.map(describeIncident).join(', ')}`,
     })),
     ...[PIN_ENTRY, DECISION_ENTRY].map((type) =>
       read(type, ({ action, snapshots, until, cause }) =>

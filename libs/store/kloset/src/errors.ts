@@ -134,7 +134,7 @@ export const REPAIR_ADVICE =
 
 /** The advice for a hidden or overwritten object. */
 export const TAMPERING_ADVICE =
-  'Follow "After an intrusion" in the manual. The option --as-of TIME reads the store as it was, and `etcd-kloset check --undelete` restores the objects.';
+  'Follow "After an intrusion" in the manual: revoke the access key of the hosts, and read the store as it was with --as-of TIME. Only if your own team did it, `etcd-kloset check --undelete` restores the objects.';
 
 /** An error about a store, its keys or its objects. */
 export class KlosetStoreError extends KlosetError<StoreErrorCode> {}

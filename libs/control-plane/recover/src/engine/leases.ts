@@ -18,7 +18,7 @@ export interface LeaseNotices {
 
 export function describeEndedLeases(report: LeaseReport | undefined): string[] {
   if (report === undefined) return [];
-  const { expired, unexpired } = report;
+  const { expiredOfApplications: expired, unexpired } = report;
   return [
     expired.count > 0 &&
       `Leases that would have expired by now are ended, which removes ${formatLeasedKeys(expired)}. To keep them, begin with --keep-leases.`,

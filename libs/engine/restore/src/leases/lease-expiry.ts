@@ -20,6 +20,8 @@ export interface LeasedKeys {
 
 export interface LeaseReport {
   readonly expired: LeasedKeys;
+  /** Like `expired`, without the keys of Kubernetes, which need no decision. */
+  readonly expiredOfApplications: LeasedKeys;
   /** It omits the keys of Kubernetes. */
   readonly unexpired: LeasedKeys;
 }
@@ -77,6 +79,7 @@ export class LeaseExpiry {
     });
     return {
       expired: summarize([...other, ...kubernetes].filter(({ lease }) => this.#isExpired(lease))),
+      expiredOfApplications: summarize(other.filter(({ lease }) => this.#isExpired(lease))),
       unexpired: summarize(other.filter(({ lease }) => !this.#isExpired(lease))),
     };
   }

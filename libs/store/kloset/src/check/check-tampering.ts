@@ -4,7 +4,7 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { parseObjectName } from '../format/object-names.ts';
 import { confirmTampering, describeTampering, withVersion } from '../tampering/tampered-objects.ts';
 import { type CheckProblem } from './check-types.ts';
-import { type CheckContext, restoreObject, UNDELETE_ADVICE } from './findings.ts';
+import { type CheckContext, restoreObject } from './findings.ts';
 
 const CONCURRENCY = 16;
 
@@ -27,8 +27,8 @@ export async function checkTampering(
         ? await withVersion(storage, name, original, signal, (bytes) =>
             restoreObject(storage, name, bytes, report, was),
           )
-        : UNDELETE_ADVICE;
-    const message = `${describeTampering(tampered)}; its original is version ${original.version}. ${outcome ?? 'That version cannot be read. Retrieve it from cold storage first.'}`;
+        : '';
+    const message = `${describeTampering(tampered)}; its original is version ${original.version}. ${outcome ?? 'That version cannot be read. Retrieve it from cold storage first.'}`.trimEnd();
     return [
       {
         object: name,

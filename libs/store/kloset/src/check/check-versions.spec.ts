@@ -66,7 +66,7 @@ describe('a check of a versioned bucket', () => {
     expect(result.problems.find(({ object }) => object === needed('chunk'))).toMatchObject({
       neededBy: [first.summary.id, second.summary.id],
       message: expect.stringMatching(
-        `version ${intact.version} of ${intact.modified.toISOString()} is intact, .*--undelete`,
+        `version ${intact.version} of ${intact.modified.toISOString()} is intact, `,
       ) as string,
     });
     expect(result).toMatchObject({ snapshots: 2, orphans: { count: 0 } });

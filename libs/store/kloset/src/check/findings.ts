@@ -196,7 +196,7 @@ export async function tryRecoverFromOlderVersion<T>(
   const outcome =
     options.putBack === true
       ? await restoreObject(storage, name, olderVersionBytes!, report, problem)
-      : UNDELETE_ADVICE;
+      : '';
   // Restores find the change log by listing it, and a listing omits deleted objects.
   const effectOnRestores =
     problem === 'deleted' && name.startsWith(CHANGE_LOG_PREFIX)
@@ -206,12 +206,10 @@ export async function tryRecoverFromOlderVersion<T>(
     result: intactVersion.result,
     found: {
       problem,
-      message: `${name} was ${problem}; its older ${intactVersionPhrase}, ${effectOnRestores}. ${outcome}`,
+      message: `${name} was ${problem}; its older ${intactVersionPhrase}, ${effectOnRestores}. ${outcome}`.trimEnd(),
     },
   };
 }
-
-export const UNDELETE_ADVICE = 'To fix this, run check with --undelete.';
 
 /** Writes an object back, and returns a sentence that describes the outcome. It deletes nothing, so no lock can prevent it. */
 export async function restoreObject(

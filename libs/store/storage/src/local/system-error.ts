@@ -35,7 +35,7 @@ export function systemError(code: string, syscall: string, cause?: unknown): Nod
 
 const noSpace = {
   code: 'storage.full',
-  advice: 'Free some space or enlarge the disk. To delete old backups, add --prune to your `forget` command.',
+  advice: 'Free some space or enlarge the disk.',
 } as const;
 
 const denied: ErrorDescription = {

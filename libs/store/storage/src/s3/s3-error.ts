@@ -37,7 +37,7 @@ const unsupported: ErrorDescription = {
 const noSpace: ErrorDescription = {
   code: 'storage.full',
   problem: 'the server has no space left',
-  advice: 'Free some space or raise the quota. To delete old backups, add --prune to your `forget` command.',
+  advice: 'Free some space or raise the quota.',
 };
 
 const overQuota: ErrorDescription = { ...noSpace, problem: 'the quota is used up' };
