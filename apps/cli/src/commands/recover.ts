@@ -91,7 +91,7 @@ export const recoverOptions = {
     'restore a backup that shares no member, certificate authority or data with the hosts',
   ),
   acceptDataLoss: confirmationFlag(
-    'proceed although the plan warns of an avoidable loss, such as a needless rollback or a --rejoin of hosts with newer writes',
+    'proceed although the plan warns of an avoidable loss, such as a needless rollback, a restore during an intrusion alarm, or a --rejoin of hosts with newer writes',
   ),
   dropOtherMembers: withFormerName(
     'alone',

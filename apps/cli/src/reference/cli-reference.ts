@@ -32,6 +32,7 @@ The option tables name the variable of each option. Options without one, such as
 - The command line takes precedence over \`ETCD_KLOSET_*\` variables, and those over etcdctl's. An empty variable counts as unset.
 - In a variable, a list is separated by commas, and a flag is \`true\` or \`false\`.
 - On the command line, a flag is \`--flag\`, \`--no-flag\`, \`--flag=true\` or \`--flag=false\`.
+- In a terminal, messages are wrapped at 100 columns, or at the width in \`COLUMNS\`. Long commands continue after a backslash, so they can still be pasted. Output to a file or a pipe is not wrapped.
 - If several keys are given, those on the command line take precedence, and the least privileged sufficient key is used.`;
 
 const JSON_RULES = `## JSON output

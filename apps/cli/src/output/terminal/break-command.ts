@@ -2,8 +2,9 @@
 
 const PROGRAMS =
   'etcd-kloset|etcdctl|etcdutl|etcd(?= --)|kubectl|kubeadm|crictl|helm|talosctl|k3s|rke2|k0s|microk8s|oc|systemctl|journalctl|sudo|ssh|scp|export(?= \\w+=)|mkdir|chown|cp|mv|du|tar';
-const COMMAND_START = new RegExp(`(?<=^\\s*|: +)(?:[A-Z][A-Z_]+=\\S+ )*(?:${PROGRAMS}) `);
-const SENTENCE_END = /\S[.:] ?$/;
+const COMMAND_START = new RegExp(`(?<=^\\s*|: +)(?:[A-Z][A-Z_]+=\\S+ )*(?:${PROGRAMS}) (?! )`);
+/** A colon that ends a line ends a sentence, except in the destination of scp. */
+const SENTENCE_END = /(?:\S\.|(?<!\bscp .*)\S:) ?$/;
 
 /** Returns the position of the command with which a line ends. It fills the line or follows a colon. */
 export function findTrailingCommand(line: string): number | undefined {

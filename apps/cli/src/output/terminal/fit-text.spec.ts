@@ -59,7 +59,7 @@ describe('text in a terminal', () => {
 describe('a table in a terminal', () => {
   it('wraps its last column', () => {
     const table = formatTable([{ title: 'HOST' }, { title: 'DATA' }], [['cp1', 'one two three four five six seven eight']]);
-    expect(fit(table)).toBe('HOST  DATA\ncp1   one two three four five six seven\n      eight');
+    expect(fit(table)).toBe('HOST  DATA\ncp1   one two three four five six seven\n        eight');
   });
 
   it('moves the columns that do not fit below their row, and ends before other text', () => {

@@ -12,7 +12,7 @@ export function wrapLine(line: string, width: number): string[] {
   if (line.length <= width || UNBREAKABLE.test(line)) return [line];
   const comment = COMMENT.exec(line)?.[0];
   if (comment !== undefined) return wrapProse(comment, line.slice(comment.length), comment, width);
-  const label = LABEL.exec(line)?.[0] ?? /^\s*/.exec(line)![0];
+  const label = LABEL.exec(line.slice(0, findTrailingCommand(line)))?.[0] ?? /^\s*/.exec(line)![0];
   const text = line.slice(label.length);
   // Further lines are always indented, so that a name or an error cannot fake a line of our output.
   const indent = ' '.repeat(label.length || 2);

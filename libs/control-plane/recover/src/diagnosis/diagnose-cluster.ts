@@ -1,84 +1,34 @@
 /* Decides from the inspections of the hosts what is wrong, and which remedy loses least. It reads and changes nothing. */
-import {
-  formatBytes,
-  formatCount,
-  formatNameList,
-  formatShellCommand,
-  type Probe,
-} from '@etcd-kloset/errors';
-import { describeCertificateRenewal } from '../host/expired-certificates.ts';
+import { formatCount, formatNameList } from '@etcd-kloset/errors';
 import { type MemberState } from '../host/inspect-host.ts';
-import { CONNECTION_SETTINGS_ADVICE } from '../host/member-connection.ts';
-import { type RecoverableMember } from '../host/member-folders.ts';
 import { computeQuorumSize, formatMemberName, isSameMember } from '../host/members.ts';
-import { type Diagnosis, type Finding, type RemedyStep } from './diagnosis.ts';
+import { listAlarmFindings } from './alarm-findings.ts';
+import { type ClusterFacts, type DiagnosedHost } from './cluster-facts.ts';
+import { describeUnknown, type Diagnosis, type Finding, type RemedyStep } from './diagnosis.ts';
+import { hasHostFault, listHostFaults, suggestRestart } from './host-faults.ts';
 import { findHighestMemberRevision, hasLostData, isEmpty } from './member-revisions.ts';
 
-interface DiagnosedHost {
-  /** The ssh destination, or else the member's name. */
-  readonly name: string;
-  readonly member: RecoverableMember;
-  readonly state: MemberState;
-}
-
-export interface ClusterFacts {
-  /** The inspected hosts that have a member. Blank hosts are not among them. */
-  readonly hosts: readonly DiagnosedHost[];
-  /** The voters on the hosts that were not inspected. */
-  readonly otherVoters: readonly { readonly name: string; readonly isRunning: Probe }[];
-  /** The last good backup of this cluster, if one is known. */
-  readonly backup:
-    | {
-        /** The revision of the snapshot. */
-        readonly revision: number;
-        readonly newestWrite: { readonly revision: number; readonly time: Date } | undefined;
-        /** Recovers to the newest stored write. */
-        readonly command: string;
-      }
-    | undefined;
-  /** The running voters with equal data, with the largest group first, or why that is unknown. */
-  readonly equalMembers?: readonly (readonly string[])[] | string | undefined;
-  readonly fromMemberCommand: string;
-  readonly suggestRejoin: (servingHost: string, returningHosts: readonly string[]) => string;
-}
-
 export function diagnoseCluster(facts: ClusterFacts): Diagnosis {
-  const hostFaults = facts.hosts.flatMap(listHostFaults);
-  // A fault of a host explains why its member is down or does not answer, but not why data is damaged.
-  const isExplained = ({ problem }: Finding): boolean =>
-    hostFaults.length > 0 && ['unknown', 'lost-quorum', 'broken-member'].includes(problem);
-  const serving = facts.hosts.filter(
+  const serving = facts.hosts.find(
     ({ state }) => state.hasQuorum.answer === 'yes' && !hasLostData(state, facts.backup),
   );
-  const findings =
-    serving[0] === undefined ? [diagnoseOutage(facts)] : diagnoseServingCluster(facts, serving[0]);
-  return [...hostFaults, ...findings.filter((finding) => !isExplained(finding))];
+  const findings = [
+    ...facts.hosts.flatMap((host) => listHostFaults(host, serving)),
+    ...(serving === undefined ? diagnoseOutage(facts) : diagnoseServingCluster(facts, serving)),
+  ];
+  // The other remedies would restart, copy or restore what the intruder may have changed.
+  if (facts.intrusion !== undefined)
+    return [facts.intrusion, ...findings.map((finding) => ({ ...finding, steps: [] }))];
+  return findings.map((finding) =>
+    facts.isAsOf && ['member', 'rejoin'].includes(finding.remedy)
+      ? { ...finding, steps: finding.steps.filter(({ command }) => command === undefined) }
+      : finding,
+  );
 }
 
-function listHostFaults({ name, member, state }: DiagnosedHost): Finding[] {
-  const findings = state.fullDisks.map(({ folder, freeBytes }): Finding => ({
-    problem: 'full-disk',
-    detail: `The disk of ${folder} on ${name} is full (${formatBytes(freeBytes)} free). A restore cannot repair that.`,
-    remedy: 'repair',
-    steps: [
-      {
-        action: `On ${name}, enlarge the disk or delete other files, but none of etcd's. This lists the largest folders`,
-        command: `du -xh -d 3 "$(${formatShellCommand(['stat', '-c', '%m', folder])})" | sort -h | tail`,
-      },
-      suggestRestart({ name, member }),
-    ],
-  }));
-  if (state.expiredCertificates.length === 0) return findings;
-  const { action, command } = describeCertificateRenewal(member);
-  return [
-    ...findings,
-    {
-      problem: 'expired-certificate',
-      detail: `On ${name}, ${state.expiredCertificates.join(', and ')}. A restore cannot repair that.`,
-      remedy: 'repair',
-      steps: [{ action: `If the clock of ${name} is right, ${action} there`, command }],
-    },
-  ];
+/** A fault of a host explains why its own member is down or does not answer, but not why its data is damaged. */
+function isExplained(host: DiagnosedHost): boolean {
+  return hasHostFault(host) && describeDamage(host.state) === undefined;
 }
 
 function diagnoseServingCluster(facts: ClusterFacts, serving: DiagnosedHost): Finding[] {
@@ -110,8 +60,8 @@ function diagnoseServingCluster(facts: ClusterFacts, serving: DiagnosedHost): Fi
   const broken = hosts.filter(
     (host) =>
       apart.includes(host) ||
-      host.state.hasQuorum.answer === 'no' ||
-      (isSilent(host) && host.state.hasQuorum.answer !== 'yes'),
+      (!isExplained(host) &&
+        (host.state.hasQuorum.answer === 'no' || (isSilent(host) && host.state.hasQuorum.answer !== 'yes'))),
   );
   const absent = members
     .filter(
@@ -129,16 +79,15 @@ function diagnoseServingCluster(facts: ClusterFacts, serving: DiagnosedHost): Fi
       ),
     );
   if (absent.length > 0) {
+    const rejoinStep = {
+      action: 'Start etcd there. If its data is damaged, replace it from the cluster',
+      command: facts.suggestRejoin(serving.name, absent),
+    };
     findings.push({
       problem: 'absent-member',
       detail: `The cluster serves with a quorum, but gets no answer from ${formatNameList(absent)}.`,
       remedy: 'rejoin',
-      steps: [
-        {
-          action: 'Start etcd there. If its data is damaged, replace it from the cluster',
-          command: facts.suggestRejoin(serving.name, absent),
-        },
-      ],
+      steps: [facts.isAsOf ? keepOff(absent) : rejoinStep],
     });
   }
   return findings;
@@ -210,58 +159,23 @@ function warnOfStarting(leftOut: readonly DiagnosedHost[]): RemedyStep[] {
       ];
 }
 
-function listAlarmFindings({ name, state }: DiagnosedHost): Finding[] {
-  const alarms = state.cluster!.alarms?.map(({ type }) => type);
-  if (alarms === undefined)
-    return [
-      describeUnknown(`etcd serves, but its alarms are unknown: ${state.cluster!.errors.at(-1)!.message}`),
-    ];
-  const etcdctl = `${state.etcdctl} --command-timeout 10m`;
-  const findings: Finding[] = [];
-  if (alarms.includes('NOSPACE')) {
-    findings.push({
-      problem: 'no-space',
-      detail: 'etcd has reached its quota (alarm NOSPACE) and rejects writes. That needs no restore.',
-      remedy: 'repair',
-      steps: [
-        {
-          action: `On ${name}, discard the old versions of keys. Continue if they are already compacted`,
-          command: `${etcdctl} compact --physical ${findHighestMemberRevision(state)}`,
-        },
-        { action: 'Defragment all members', command: `${etcdctl} defrag --cluster` },
-        { action: 'Disarm the alarm', command: `${etcdctl} alarm disarm` },
-        { action: "If the alarm returns, delete keys or raise etcd's --quota-backend-bytes" },
-      ],
-    });
-  }
-  if (alarms.includes('CORRUPT')) {
-    findings.push({
-      problem: 'corrupt-alarm',
-      detail: "etcd has found that the members' data differs (alarm CORRUPT).",
-      remedy: 'investigate',
-      steps: [
-        { action: `On ${name}, compare the members`, command: `${etcdctl} endpoint hashkv --cluster` },
-        {
-          action:
-            'If one member differs, stop it, disarm the alarm, and replace its data with --rejoin. Otherwise recover from a verified snapshot',
-        },
-      ],
-    });
-  }
-  return findings;
-}
-
 /** No inspected host is known to serve the cluster's data. */
-function diagnoseOutage(facts: ClusterFacts): Finding {
+function diagnoseOutage(facts: ClusterFacts): Finding[] {
   const { hosts, otherVoters } = facts;
   const usable = hosts.filter(({ state }) => hasNewestData(state, facts));
   for (const {
     name,
     state: { hasQuorum },
-  } of usable) {
+  } of usable.filter((host) => !isExplained(host))) {
     if (hasQuorum.answer === 'unknown')
-      return describeUnknown(`It is unknown whether the etcd on ${name} serves: ${hasQuorum.reason}`);
+      return [describeUnknown(`It is unknown whether the etcd on ${name} serves: ${hasQuorum.reason}`)];
   }
+  const isOutageExplained =
+    usable.some(isExplained) &&
+    hosts.every(
+      (host) => isExplained(host) || (usable.includes(host) && host.state.peer.isRunning.answer === 'yes'),
+    );
+  if (isOutageExplained && usable.some(({ state }) => state.isLogIntact.answer !== 'no')) return [];
   // A voter that has answered an inspected member shares the state of that member.
   const answering = hosts.flatMap(
     ({ state }) => state.cluster?.members.filter(({ status }) => status !== undefined) ?? [],
@@ -271,24 +185,26 @@ function diagnoseOutage(facts: ClusterFacts): Finding {
   );
   if (running.length >= computeQuorumSize(hosts.length + otherVoters.length)) {
     const detail = `etcd runs on ${formatNames(running)}, which is a majority, so the cluster may still serve.`;
-    if (hosts.length > 0) return describeBrokenMembers(facts, hosts, running[0]!.name, detail);
-    return {
-      problem: 'unknown',
-      detail,
-      remedy: 'investigate',
-      steps: [{ action: 'Name those hosts in --ssh to inspect them' }],
-    };
+    if (hosts.length > 0 && !facts.isAsOf) return [describeBrokenMembers(facts, hosts, running[0]!.name, detail)];
+    const step = facts.isAsOf
+      ? keepOff(running.map(({ name }) => name))
+      : { action: 'Name those hosts in --ssh to inspect them' };
+    return [{ problem: 'unknown', detail, remedy: 'investigate', steps: [step] }];
   }
   const otherHostSteps =
     otherVoters.length === 0
       ? []
       : [
-          {
+          facts.isAsOf ? keepOff(otherVoters.map(({ name }) => name)) : {
             action: `The data on ${formatNames(otherVoters)} was not inspected, and may be newer. If you can, start etcd there and name all hosts in --ssh`,
           },
         ];
   const finding = usable.length === 0 ? describeLostData(facts) : describeLostQuorum(facts, usable);
-  return { ...finding, steps: [...otherHostSteps, ...finding.steps] };
+  return [{ ...finding, steps: [...otherHostSteps, ...finding.steps] }];
+}
+
+function keepOff(names: readonly string[]): RemedyStep {
+  return { action: `Power off ${formatNameList(names)}, and keep that data out of the recovery` };
 }
 
 /** How long a write can be in a member's log before it is in its database, with a margin for the clocks of two hosts. */
@@ -310,7 +226,7 @@ function hasNewestData(state: MemberState, { backup }: ClusterFacts): boolean {
 }
 
 function describeLostQuorum(
-  { hosts, fromMemberCommand }: ClusterFacts,
+  { hosts, otherVoters, fromMemberCommand }: ClusterFacts,
   usable: readonly DiagnosedHost[],
 ): Finding {
   const startable = usable.filter(({ state }) => state.isLogIntact.answer !== 'no');
@@ -330,16 +246,27 @@ function describeLostQuorum(
   const leftOut = listLeftOutHosts(hosts);
   const stopped = hosts
     .filter((host) => !leftOut.includes(host))
-    .filter(({ state }) => state.peer.isRunning.answer === 'no' && describeDamage(state) === undefined);
+    .filter(({ state }) => state.peer.isRunning.answer === 'no' && describeDamage(state) === undefined)
+    .filter((host) => !hasHostFault(host));
+  const damage = hosts.flatMap(({ name, state }) => {
+    const cause = describeDamage(state);
+    return cause === undefined ? [] : ` On ${name}, ${cause}.`;
+  });
+  const canQuorumReturn =
+    hosts.length + otherVoters.length - damage.length >= computeQuorumSize(hosts.length + otherVoters.length);
   return {
     problem: 'lost-quorum',
-    detail: `etcd has no quorum, but the data on ${formatNames(startable)} is intact. Nothing is lost if a majority of the members starts again.`,
+    detail: `etcd has no quorum, but the data on ${formatNames(startable)} is intact.${damage.join('')} ${
+      canQuorumReturn
+        ? 'Nothing is lost if a majority of the members starts again.'
+        : 'Too few members are intact for the quorum to return.'
+    }`,
     remedy: 'member',
     steps: [
       ...warnOfStarting(leftOut),
-      ...stopped.map(suggestRestart),
+      ...(canQuorumReturn ? stopped.map(suggestRestart) : []),
       {
-        action: "If the quorum does not return, continue from the newest member's data",
+        action: `${canQuorumReturn ? 'If the quorum does not return, continue' : 'Continue'} from the newest member's data`,
         command: fromMemberCommand,
       },
     ],
@@ -347,10 +274,11 @@ function describeLostQuorum(
 }
 
 function describeLostData({ hosts, backup }: ClusterFacts): Finding {
-  const causes = hosts.map(
-    ({ name, state }) =>
-      ` On ${name}, ${describeDamage(state) ?? `the data ends at revision ${formatCount(findHighestMemberRevision(state))}`}.`,
+  const hostsByCause = Map.groupBy(
+    hosts,
+    ({ state }) => describeDamage(state) ?? `the data ends at revision ${formatCount(findHighestMemberRevision(state))}`,
   );
+  const causes = Array.from(hostsByCause, ([cause, group]) => ` On ${formatNames(group)}, ${cause}.`);
   return {
     problem: 'lost-data',
     detail: `No inspected host has the cluster's current data.${causes.join('')}`,
@@ -380,7 +308,8 @@ function describeBrokenMembers(
   const leftOut = listLeftOutHosts(hosts);
   const undamaged = broken
     .filter((host) => !leftOut.includes(host))
-    .filter(({ state }) => describeDamage(state) === undefined && state.hasQuorum.answer !== 'yes');
+    .filter(({ state }) => describeDamage(state) === undefined && state.hasQuorum.answer !== 'yes')
+    .filter((host) => !hasHostFault(host));
   return {
     problem: 'broken-member',
     detail: [...causes, clusterDetail].join(' '),
@@ -399,30 +328,10 @@ function describeBrokenMembers(
   };
 }
 
-function describeUnknown(detail: string): Finding {
-  return {
-    problem: 'unknown',
-    detail,
-    remedy: 'investigate',
-    steps: [
-      {
-        action: `Read the log of etcd. It may reject this client. ${CONNECTION_SETTINGS_ADVICE.slice(0, -1)}`,
-      },
-    ],
-  };
-}
-
 function describeDamage(state: MemberState): string | undefined {
   if (typeof state.data === 'string') return state.data.replace(/\.$/, '');
   if (isEmpty(state)) return 'the database is empty';
   return state.isLogIntact.answer === 'no' ? 'the write-ahead log is corrupt' : undefined;
-}
-
-function suggestRestart({ name, member }: Pick<DiagnosedHost, 'name' | 'member'>): RemedyStep {
-  return {
-    action: `On ${name}, start etcd again, and read its log if it fails`,
-    command: `systemctl restart --no-block ${member.unit ?? 'kubelet'}`,
-  };
 }
 
 function formatNames(hosts: readonly { readonly name: string }[]): string {

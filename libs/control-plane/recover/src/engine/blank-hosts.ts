@@ -130,7 +130,7 @@ export function listStepsAfterReplacement(
     sshProgram,
   };
   return [
-    `The new hosts take no backups. If \`setup\` protected the old ones, run it with the --keep options of the recovery sheet, and your channels: ${suggestCommand('setup', [], setupOptions)}`,
+    `The new hosts take no backups. If \`setup\` protected the old ones, run it again, and add your channels: ${suggestCommand('setup', [], setupOptions)}`,
     ...(lostMembers.length === 0
       ? []
       : [

@@ -3,6 +3,7 @@ import { formatChecks } from '../check-result.ts';
 import { RecoverError } from '../errors.ts';
 import { parseJournalPlan } from '../host/journal.ts';
 import { isSameMember } from '../host/members.ts';
+import { isAfterIntrusion, withoutRejoinAdvice } from './after-intrusion.ts';
 import { listExcludedMembers } from './choose-members.ts';
 import { isKubernetesHost, type Hosts } from './hosts.ts';
 import { type Session } from './session.ts';
@@ -39,7 +40,7 @@ export async function runPostRecoveryChecks(session: Session, { hosts, unreachab
       ({ name, reason }) =>
         ({ name: 'hosts', status: 'failed', detail: `cannot reach ${name}: ${reason}` }) as const,
     ),
-    ...clusterChecks,
+    ...(isAfterIntrusion(journal?.choices ?? {}) ? withoutRejoinAdvice(clusterChecks) : clusterChecks),
   ];
   // --json: with --check
   report.answer({ checks }, () =>

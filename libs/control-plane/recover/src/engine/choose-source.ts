@@ -12,7 +12,7 @@ import { listAlarmAndAuthWarnings } from '@etcd-kloset/restore';
 import { formatRestorePoint, type RestorePlan } from '@etcd-kloset/restore-plan';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { formatDuration } from '@etcd-kloset/timing';
-import { type Diagnosis, formatSteps } from '../diagnosis/diagnosis.ts';
+import { type Diagnosis, recommendAgainstRecovery } from '../diagnosis/diagnosis.ts';
 import { findHighestMemberRevision, hasLostData } from '../diagnosis/member-revisions.ts';
 import { RecoverError } from '../errors.ts';
 import { type MemberState } from '../host/inspect-host.ts';
@@ -39,6 +39,7 @@ export interface SourceChoice {
   /** Undefined if the recovery is not interactive. */
   readonly ask: ((question: string) => Promise<string>) | undefined;
   readonly explain: (text: string) => void;
+  readonly isJson?: boolean | undefined;
 }
 
 /**
@@ -55,6 +56,7 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
     commands: commandBySource,
     ask,
     explain,
+    isJson = false,
   } = sourceInputs;
   const isMemberDataReadable = typeof memberState.data !== 'string';
   if (requestedSource === 'member' && !isMemberDataReadable) {
@@ -72,12 +74,7 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
     finding !== undefined &&
     !['member', 'snapshot'].includes(finding.remedy)
   ) {
-    throw new RecoverError('recover.not-agreed', `no recovery is recommended. ${finding.detail}`, {
-      advice: [
-        ...formatSteps(finding.steps),
-        'To recover nevertheless, name a restore point or give --from-member.',
-      ].join('\n'),
-    });
+    throw recommendAgainstRecovery('no recovery is recommended', finding, 'name a restore point or give --from-member', isJson);
   }
   if (hasLostData(memberState, summary)) return chooseSourceAfterDataLoss(sourceInputs, summary!);
   if (requestedSource !== undefined) return requestedSource;
@@ -97,7 +94,7 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
       'recover.not-agreed',
       'you can recover from a member or from a snapshot, and the command chose neither',
       {
-        advice: `Run: ${rankSources(sourceInputs.diagnosis)
+        advice: !isJson ? 'Nothing was changed. Next: follow the steps of the diagnosis, which end with the recommended choice.' : `Run: ${rankSources(sourceInputs.diagnosis)
           .flatMap((source) =>
             source === 'snapshot'
               ? [sourceInputs.newestWriteCommand ?? [], commandBySource.snapshot].flat()
@@ -160,6 +157,7 @@ function formatRecoverySourceChoices({
   silentMembers: unresponsiveMemberNames,
   commands: commandBySource,
   newestWriteCommand,
+  ask,
 }: SourceChoice): string {
   const sources = rankSources(diagnosis);
   const descriptions = {
@@ -181,7 +179,7 @@ function formatRecoverySourceChoices({
     '',
     ...choices.flatMap(({ description, command }, at) => [
       `${at + 1}. ${description}${at === 0 ? ' (recommended)' : ''}`,
-      `    ${command}`,
+      ...(ask === undefined ? [`    ${command}`] : []),
     ]),
     '',
     ...(unresponsiveMemberNames.length === 0

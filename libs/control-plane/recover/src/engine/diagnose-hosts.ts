@@ -3,16 +3,16 @@ import { findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
 import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { type ClusterFacts, diagnoseCluster } from '../diagnosis/diagnose-cluster.ts';
-import { type Diagnosis, formatDiagnosis, formatSteps } from '../diagnosis/diagnosis.ts';
-import { RecoverError } from '../errors.ts';
+import { type ClusterFacts } from '../diagnosis/cluster-facts.ts';
+import { diagnoseCluster } from '../diagnosis/diagnose-cluster.ts';
+import { type Diagnosis, formatDiagnosis, recommendAgainstRecovery } from '../diagnosis/diagnosis.ts';
 import { formatMemberName, isSameMember } from '../host/members.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type RecoverySource } from './choose-source.ts';
 import { suggestRecoverForSameHosts, suggestRecoveryFromMember } from './commands.ts';
 import { type Host } from './hosts.ts';
 import { type MemberHost } from './inspect-members.ts';
-import { isPlanOnly } from './phases.ts';
+import { isPlanOnly, PlanOnly } from './phases.ts';
 import { openLastGoodSnapshot } from './restore-point.ts';
 import { type Session } from './session.ts';
 
@@ -54,7 +54,9 @@ export async function reportDiagnosis(
     members,
     backup,
     cluster,
+    intrusion,
   }: {
+    readonly intrusion?: ClusterFacts['intrusion'];
     readonly members: readonly KnownMember[];
     readonly backup: ClusterFacts['backup'];
     readonly cluster: string | undefined;
@@ -84,6 +86,8 @@ export async function reportDiagnosis(
       isRunning: peers[at]!.isRunning,
     })),
     backup,
+    intrusion,
+    isAsOf: session.storeOptions.asOf !== undefined,
     fromMemberCommand: suggestRecoveryFromMember(session, cluster),
     suggestRejoin: (ssh, returning) => {
       const rejoinOptions = { ssh, rejoin: returning.join(','), member: session.repeatedOptions.member };
@@ -126,7 +130,7 @@ export async function reportEarlyDiagnosis(
  * although the fault can be repaired without a loss.
  *
  * @returns the warnings for the plan
- * @throws RecoverError `recover.not-agreed`
+ * @throws RecoverError `recover.not-agreed`; PlanOnly, so that a dry run ends with the remedy instead of a needless plan
  */
 export function requireConsentToNeedlessRecovery(
   session: Session,
@@ -135,21 +139,22 @@ export function requireConsentToNeedlessRecovery(
 ): string[] {
   const { options } = session;
   const problems = [
+    'intrusion',
     'expired-certificate',
     'full-disk',
     ...(source === 'snapshot' ? ['no-space', 'broken-member'] : ['lost-data']),
   ];
   const finding = diagnosis.find(({ problem }) => problems.includes(problem));
   if (finding === undefined) return [];
-  const message = `a recovery ${finding.problem === 'lost-data' ? 'from a member ' : ''}is not the remedy for this fault. ${finding.detail}`;
-  if (options.acceptDataLoss === true) return [message];
-  if (options.yes !== true || isPlanOnly(session))
-    return [`${message} With --yes, it also needs --accept-data-loss`];
-  throw new RecoverError('recover.not-agreed', message, {
-    advice: [
-      'Nothing was changed.',
-      ...formatSteps(finding.steps),
-      'To recover nevertheless, add --accept-data-loss.',
-    ].join('\n'),
-  });
+  const message = `a recovery ${finding.problem === 'lost-data' ? 'from a member ' : ''}is not the remedy for this fault`;
+  // The text has shown the diagnosis just before.
+  const warning = options.json === true ? `${message}. ${finding.detail}` : `${message}.`;
+  if (options.acceptDataLoss === true) return [warning];
+  if (options.dryRun === true && options.json !== true) {
+    const text = `\nNo plan is shown, because ${message}. To see one nevertheless, add --accept-data-loss.`;
+    session.report.explain(text);
+    throw new PlanOnly({ plan: text, diagnosis });
+  }
+  if (options.yes !== true || isPlanOnly(session)) return [`${warning} With --yes, it also needs --accept-data-loss`];
+  throw recommendAgainstRecovery(message, finding, 'add --accept-data-loss', options.json === true);
 }

@@ -168,7 +168,8 @@ export function formatHosts(
 ): string {
   const describeData = ({ state: { data }, state, newHost }: MemberHost): string => {
     if (newHost !== undefined) return 'none: a blank host';
-    if (typeof data === 'string') return `unreadable: ${data}`;
+    // The diagnosis gives the reason. A single host may have none, if it continues the plan of another.
+    if (typeof data === 'string') return isLocal ? `unreadable: ${data}` : 'unreadable';
     const lastWriteTimeText = formatTime(data.writtenAt.toISOString());
     const dataLossSuffix = !isOtherCluster && hasLostData(state, summary) ? ' (data lost)' : '';
     return `${formatBytes(data.bytes)} at revision ${formatCount(data.revision)}, written ${lastWriteTimeText}${dataLossSuffix}`;

@@ -52,7 +52,7 @@ it('the advice after a recovery explains how excluded hosts rejoin, for kubeadm 
   expect(kubeadm).toMatch(/kubeadm reset[^]*kubectl delete node b c\n[^]*token create[^]*--control-plane/);
   const plain = listRejoinInstructions({ ...host, kind: 'systemd' }, members('b', 'c'), 'a').join('\n');
   expect(plain).toMatch(
-    /member add b --learner --peer-urls=https:\/\/b:2380\n[^]*--initial-cluster-state existing[^]*member promote ID. Then the same for c/,
+    /member add b --learner --peer-urls=https:\/\/b:2380\n[^]*--initial-cluster-state existing[^]*member promote ID\n +Then do the same for c/,
   );
   expect(listRejoinInstructions({ ...host, kind: 'systemd' }, [], 'a')).toEqual([]);
 });

@@ -41,6 +41,7 @@ export function listOtherHostNotes(
   oldMembers: readonly KnownMember[],
   excluded: readonly KnownMember[],
   isFirstHost: boolean,
+  mayOldHostsReturn = true,
 ): string[] {
   const programs = apiServer === undefined ? 'etcd' : 'etcd and the API server';
   const lines: string[] = [];
@@ -49,10 +50,10 @@ export function listOtherHostNotes(
     lines.push(
       `${excludedNamesText} will not be in the new cluster. Stop ${programs} there first, and keep them stopped across a reboot.`,
       'With their old data they would form a second cluster that accepts writes. This also applies to a host that is powered off now.',
-      `They can join later as new members, without their old data.${
-        isFirstHost ? ' If they are to be recovered as well, name all members with --initial-cluster.' : ''
-      }`,
     );
+    if (mayOldHostsReturn) lines.push(`They can join later as new members, without their old data.${
+        isFirstHost ? ' If they are to be recovered as well, name all members with --initial-cluster.' : ''
+      }`);
   }
   if (!isFirstHost) return lines;
   const otherNames = [...members.keys()].filter((memberName) => memberName !== name);
@@ -158,7 +159,7 @@ export function listRejoinInstructions(
     `Or, without ssh or with a new host: stop etcd on ${firstMember.name} and move its data directory away.` +
       `\n     Add it on ${recoveredHost}: ${etcdctlCommandPrefix} member add ${firstMember.name} --learner --peer-urls=${firstMember.peerUrls.join(',')}` +
       '\n     Start its etcd with --initial-cluster-state existing and the --initial-cluster that `member add` printed.' +
-      `\n     Promote it on ${recoveredHost}: ${etcdctlCommandPrefix} member promote ID${otherMembers.length === 0 ? '' : `. Then the same for ${otherMembers.map(formatMemberName).join(' and ')}`}`,
+      `\n     Promote it on ${recoveredHost}: ${etcdctlCommandPrefix} member promote ID${otherMembers.length === 0 ? '' : `\n     Then do the same for ${otherMembers.map(formatMemberName).join(' and ')}.`}`,
   ];
 }
 

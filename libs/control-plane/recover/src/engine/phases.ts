@@ -30,10 +30,13 @@ export async function runPhases({ report, signal }: Session, phases: readonly Ph
 export class PlanOnly extends Error {
   /** For the JSON answer. */
   readonly plan: { readonly plan: string };
+  /** Whether a diagnosis before the plan has found a fault. */
+  readonly hasFindings: boolean;
 
-  constructor(plan: PlanOnly['plan']) {
+  constructor(plan: PlanOnly['plan'] & { readonly diagnosis?: readonly unknown[] | null }) {
     super('only the plan was asked for');
     this.plan = plan;
+    this.hasFindings = (plan.diagnosis?.length ?? 0) > 0;
   }
 }
 

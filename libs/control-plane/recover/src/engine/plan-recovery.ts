@@ -11,13 +11,14 @@ import {
   type RestoreTool,
 } from '@etcd-kloset/restore';
 import { type RevisionBumpChoices, type RestorePlan, type LeaseChoices } from '@etcd-kloset/restore-plan';
-import { type Diagnosis } from '../diagnosis/diagnosis.ts';
+import { type Diagnosis, type Finding } from '../diagnosis/diagnosis.ts';
 import { findHighestMemberRevision, hasLostData } from '../diagnosis/member-revisions.ts';
 import { findHighestRevisionInJournal, createSharedJournalFields } from '../host/journal.ts';
 import { formatMemberName } from '../host/members.ts';
 import { estimateRestoredDatabaseBytes } from '../host/preconditions.ts';
 import { createRecoveryPlan, type PlanChoices, type RecoveryPlan, serializePlan } from '../recovery-plan.ts';
 import { runOnAll } from '../run-on-all.ts';
+import { isAfterIntrusion } from './after-intrusion.ts';
 import { type AttachedFiles } from './attached-files.ts';
 import {
   chooseNewMembers,
@@ -63,6 +64,8 @@ export interface RequestedSource {
   readonly attachedFiles: AttachedFiles;
   /** The plan of `--recovery-plan`. */
   readonly givenPlan: RecoveryPlan | undefined;
+  /** The finding for an open intrusion alarm. */
+  readonly intrusion: Finding | undefined;
 }
 
 export async function planRecovery(
@@ -96,6 +99,7 @@ export async function planRecovery(
   const diagnosis =
     givenPlan === undefined
       ? await reportDiagnosis(session, hosts, {
+          intrusion: request.intrusion,
           members: oldMembers.latestMembership,
           backup: isOtherCluster ? undefined : backup,
           cluster: snapshot?.summary.cluster ?? session.options.cluster,
@@ -162,7 +166,7 @@ export async function planRecovery(
     ...(recoveryPlan && { plan: serializePlan(recoveryPlan) }),
     nextSteps: [
       ...(versionFindings?.next ?? []),
-      ...(isDataLost ? [describeHowToResumeRetention(session, recoveryPlanChoices.cluster)] : []),
+      ...(isDataLost && !isAfterIntrusion(recoveryPlanChoices, diagnosis) ? [describeHowToResumeRetention(session, recoveryPlanChoices.cluster)] : []),
     ],
   });
   if (!isLocal) await requireAllHostsOrConsent(session, participants, oldMembers, members, unreachable);
@@ -282,6 +286,7 @@ function chooseSource(
       suggestCommand('recover', [point.snapshot.summary.id], { time: 'now', ...session.repeatedOptions }),
     ask: options.yes === true ? undefined : ask,
     explain: report.explain,
+    isJson: options.json,
   });
 }
 

@@ -14,6 +14,7 @@
  * 8. If etcd reports a hash that differs from the snapshot's, the API server is not started.
  * 9. Only one `recover` changes a host at a time.
  * 10. With `--ssh`, the owner key and the store's credentials never leave the operator's machine.
+ * 11. During an intrusion alarm, `--yes` alone restores nothing. A failure to read the alarms never blocks a recovery.
  */
 import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
 import { isHostKind } from '@etcd-kloset/hosts';
@@ -28,6 +29,7 @@ import { reportEarlyDiagnosis } from './diagnose-hosts.ts';
 import { prepareDistributionRestore, hasDistributionRestoreCommand } from './hand-over.ts';
 import { type Host, type Hosts, withInspectedHosts } from './hosts.ts';
 import { setUpReplacementHost } from './inspect-members.ts';
+import { reportOpenProblems } from './open-problems.ts';
 import { PlanOnly } from './phases.ts';
 import { planRecovery, type RequestedSource } from './plan-recovery.ts';
 import { readRecoveryPlanOption } from './read-given-plan.ts';
@@ -61,7 +63,7 @@ export async function recover(request: RecoverRequest): Promise<0 | 1> {
   } catch (error) {
     if (!(error instanceof PlanOnly)) throw error;
     // --json: with --dry-run, or with --ssh and without --yes
-    report.answer({ dryRun: true, ...error.plan }, () => 'This was a dry run. No etcd was changed.');
+    report.answer({ dryRun: true, ...error.plan }, () => `This was a dry run. No etcd was changed.${error.hasFindings ? '\nNext: follow the steps of the diagnosis above.' : ''}`);
     return 0;
   } finally {
     session.waitNotices.stop();
@@ -129,6 +131,8 @@ async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1>
 
 async function openRecoverySource(session: Session, hosts: readonly Host[] = []): Promise<RequestedSource> {
   const { options } = session;
+  // With `--recovery-plan`, the first host has decided, and the cluster is in the middle of its recovery.
+  const intrusion = options.recoveryPlan === undefined ? await reportOpenProblems(session) : undefined;
   if (options.fromMember === true) {
     const snapshot = await openLastGoodSnapshot(session);
     return {
@@ -136,11 +140,12 @@ async function openRecoverySource(session: Session, hosts: readonly Host[] = [])
       snapshot,
       attachedFiles: new AttachedFiles(session, snapshot),
       givenPlan: undefined,
+      intrusion,
     };
   }
   const givenPlan = await readRecoveryPlanOption(session, hosts[0]?.journal);
   const diagnosedHosts = hosts.filter((host) => !hasDistributionRestoreCommand(host));
-  const wantsNewestWrite = await askToRestoreNewestWrite(session, (snapshot) =>
+  const wantsNewestWrite = intrusion === undefined && await askToRestoreNewestWrite(session, (snapshot) =>
     reportEarlyDiagnosis(session, diagnosedHosts, snapshot),
   );
   const requestedRestoreTime = wantsNewestWrite ? 'now' : options.time;
@@ -152,5 +157,6 @@ async function openRecoverySource(session: Session, hosts: readonly Host[] = [])
     snapshot: point.snapshot,
     attachedFiles: new AttachedFiles(session, point.snapshot),
     givenPlan,
+    intrusion,
   };
 }

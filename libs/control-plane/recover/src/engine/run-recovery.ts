@@ -7,6 +7,7 @@ import { getRecoveryFolderNames } from '../host/member-folders.ts';
 import { formatMemberName, computeQuorumSize } from '../host/members.ts';
 import { type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
 import { registerRecoveryFailureAdvice } from './advise-on-failure.ts';
+import { isAfterIntrusion, listStepsAfterIntrusion, withoutRejoinAdvice } from './after-intrusion.ts';
 import { planApiServers } from './api-server-hosts.ts';
 import { describeReplacement, listStepsAfterReplacement } from './blank-hosts.ts';
 import { checkEncryptionOfRecovery } from './check-encryption.ts';
@@ -58,6 +59,7 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     ...participants.map(({ journal }) => journal),
     ...apiServers.map(({ state }) => state),
   ].flatMap(({ newHost }) => newHost ?? []);
+  const isDistrustful = isAfterIntrusion(firstParticipant.journal.choices, recovery.diagnosis);
   let checks: Check[] = [];
   const verifyPhase: Phase = {
     description: `${members.size > participants.length ? 'if this is the last host, ' : ''}wait until the cluster works and is backed up`,
@@ -73,8 +75,9 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
         leftBehind: excludedMembers,
         newNodes: newHosts.flatMap(({ name, hasControlPlane }) => (hasControlPlane === false ? [] : name)),
         clusterName: firstParticipant.journal.choices.cluster,
-        startsBackup: true,
+        startsBackup: firstParticipant.journal.choices.asOf === undefined,
       });
+      if (isDistrustful) checks = withoutRejoinAdvice(checks);
     },
   };
   const phases = [...listRecoveryPhases(session, recovery, apiServers), ...units.phases, verifyPhase];
@@ -237,17 +240,18 @@ async function formatPlan(
       );
     }
   }
+  const mayOldHostsReturn = !isAfterIntrusion(journal.choices, recovery.diagnosis);
   if (session.isLocal) {
     const isFirstHost = !isResumed && session.options.recoveryPlan === undefined;
     return [
       ...lines,
-      ...listOtherHostNotes(journal.host, cluster, lastKnownOldMembers, excluded, isFirstHost),
+      ...listOtherHostNotes(journal.host, cluster, lastKnownOldMembers, excluded, isFirstHost, mayOldHostsReturn),
     ];
   }
   if (excluded.length > 0) {
     lines.push(
       `${formatNameList(excluded.map(formatMemberName))} will not be in the new cluster. With their old data they could form a second cluster that accepts writes.`,
-      'Keep them off and out of the load balancer. They can return later with --rejoin.',
+      `Keep them off and out of the load balancer.${mayOldHostsReturn ? ' They can return later with --rejoin.' : ''}`,
     );
   }
   return [
@@ -267,7 +271,7 @@ function listNextSteps(
   const { host, alarms = [], isServing } = journal;
   const unrecoveredMemberNames = listMembersNotYetRecovered(session, journal);
   const excludedNames = excluded.map((member) => member.name).filter((memberName) => memberName !== '');
-  return [
+  const finishingSteps = [
     ...(unrecoveredMemberNames.length === 0
       ? []
       : listStepsForOtherHosts(planFile!, unrecoveredMemberNames, journal)),
@@ -282,6 +286,11 @@ function listNextSteps(
           `When all hosts are recovered, check the cluster: ${suggestRecoverForSameHosts(session, { check: true })}`,
         ]
       : []),
+  ];
+  if (isAfterIntrusion(journal.choices, recovery.diagnosis))
+    return [...finishingSteps, ...listStepsAfterIntrusion(excludedNames, host.kind === 'kubeadm'), ...(journal.nextSteps ?? [])];
+  return [
+    ...finishingSteps,
     ...listStepsAfterReplacement(session, journal.choices.cluster, newHosts, excludedNames),
     ...(unrecoveredMemberNames.length > 0
       ? []

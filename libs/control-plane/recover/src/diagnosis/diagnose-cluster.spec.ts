@@ -1,0 +1,92 @@
+import { type ClusterFacts, type DiagnosedHost } from './cluster-facts.ts';
+import { diagnoseCluster } from './diagnose-cluster.ts';
+import { type Diagnosis, formatDiagnosis } from './diagnosis.ts';
+
+const NAMES = ['cp1', 'cp2', 'cp3'];
+const identify = (name: string) => ({ name, peerUrls: [`https://${name}:2380`], clientUrls: [`https://${name}:2379`] });
+
+interface Faults {
+  readonly damaged?: readonly string[];
+  readonly stopped?: readonly string[];
+  readonly expired?: readonly string[];
+  readonly alarm?: string;
+}
+
+function diagnose({ damaged = [], stopped = [], expired = [], alarm }: Faults, facts: Partial<ClusterFacts> = {}): Diagnosis {
+  const running = NAMES.filter((name) => ![...damaged, ...stopped].includes(name));
+  const members = NAMES.map((name) => ({
+    ...identify(name),
+    status: running.includes(name) ? { revision: 9 } : undefined,
+  }));
+  const cluster = { quorum: running.length > 1, members, alarms: alarm === undefined ? [] : [{ type: alarm }] };
+  const hosts = NAMES.map((name) => ({
+    name,
+    member: { ...identify(name), kind: 'systemd', unit: 'etcd.service' },
+    state: {
+      data: damaged.includes(name) ? 'the database is truncated' : { revision: 9, members },
+      cluster: running.includes(name) ? cluster : undefined,
+      peer: { isRunning: { answer: running.includes(name) ? 'yes' : 'no' } },
+      hasQuorum: { answer: running.includes(name) && cluster.quorum ? 'yes' : 'no' },
+      isLogIntact: { answer: 'yes' },
+      expiredCertificates: expired.includes(name) ? ['server.crt expired'] : [],
+      fullDisks: [],
+      etcdctl: 'etcdctl',
+    },
+  }));
+  return diagnoseCluster({
+    hosts: hosts as unknown as DiagnosedHost[],
+    otherVoters: [],
+    backup: undefined,
+    intrusion: undefined,
+    isAsOf: false,
+    fromMemberCommand: 'recover --from-member',
+    suggestRejoin: (_, returning) => `recover --rejoin ${returning.join()}`,
+    ...facts,
+  });
+}
+
+const listProblems = (diagnosis: Diagnosis): string[] => diagnosis.map(({ problem }) => problem);
+
+describe('the diagnosis of several faults', () => {
+  it('lists a damaged member beside the expired certificate of another, and says that its renewal costs the quorum', () => {
+    const diagnosis = diagnose({ damaged: ['cp3'], expired: ['cp2'] });
+    expect(listProblems(diagnosis)).toEqual(['expired-certificate', 'broken-member']);
+    expect(formatDiagnosis(diagnosis)).toMatch(/costs the quorum until etcd on cp2 runs[^]*restart[^]*--rejoin cp3$/);
+    expect(formatDiagnosis(diagnose({ expired: ['cp2'] }))).not.toContain('costs the quorum');
+  });
+
+  it("lets a host's fault explain only its own member", () => {
+    expect(listProblems(diagnose({ stopped: ['cp2'], expired: ['cp2'] }))).toEqual(['expired-certificate']);
+    expect(listProblems(diagnose({ stopped: ['cp2', 'cp3'], expired: ['cp2', 'cp3'] }))).toEqual(['expired-certificate', 'expired-certificate']);
+    expect(formatDiagnosis(diagnose({ stopped: ['cp2'], expired: ['cp2'], damaged: ['cp3'] }))).toMatch(
+      /On cp2, server.crt expired[^]*no quorum.* On cp3, the database is truncated/,
+    );
+  });
+
+  it('defragments only the members that answer', () => {
+    expect(formatDiagnosis(diagnose({ alarm: 'NOSPACE' }))).toMatch(/all members:\n.* defrag --cluster\n/);
+    expect(formatDiagnosis(diagnose({ alarm: 'NOSPACE', damaged: ['cp3'] }))).toMatch(
+      /costs the quorum while it runs:\n.* defrag --endpoints https:\/\/cp2:2379\n[^]*--rejoin cp3/,
+    );
+  });
+
+  it('does not wait for a quorum that cannot return', () => {
+    expect(diagnose({ damaged: ['cp2', 'cp3'], stopped: ['cp1'] })).toMatchObject([
+      { problem: 'lost-quorum', steps: [{ command: 'recover --from-member' }] },
+    ]);
+  });
+});
+
+describe('the diagnosis after an intrusion', () => {
+  it('offers no other remedy during the alarm', () => {
+    const intrusion = { problem: 'intrusion', detail: '', remedy: 'investigate', steps: [] } as const;
+    expect(diagnose({ damaged: ['cp3'] }, { intrusion })).toMatchObject([intrusion, { problem: 'broken-member', steps: [] }]);
+  });
+
+  it.each(['yes', 'no'] as const)('keeps the old hosts off with --as-of (running: %s)', (answer) => {
+    const otherVoters = NAMES.map((name) => ({ name, isRunning: { answer } }));
+    const text = formatDiagnosis(diagnose({}, { hosts: [], otherVoters, isAsOf: true }));
+    expect(text).toContain('Power off cp1, cp2 and cp3');
+    expect(text).not.toContain('in --ssh');
+  });
+});
