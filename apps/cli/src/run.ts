@@ -172,7 +172,10 @@ function createPrompt({ stdin, stderr, signal }: Host): ((question: string) => P
     // readline intercepts ^C during a prompt, so the signal is raised again.
     lineReader.once('SIGINT', () => process.kill(process.pid, 'SIGINT'));
     try {
-      return await Promise.race([lineReader.question(prepareMessage(question, stderr), { signal }), endOfInput]);
+      return await Promise.race([
+        lineReader.question(prepareMessage(question, stderr), { signal }),
+        endOfInput,
+      ]);
     } finally {
       lineReader.close();
     }

@@ -7,6 +7,9 @@ import { PROGRAM } from './command.ts';
 /** The `script` of util-linux provides the pseudo-terminal. That of BSD takes other options. */
 export const TERMINAL: Prerequisite = { program: 'script' };
 
+/** The progress bar removes itself with this sequence. */
+const ERASE_LINE = '\u001b[2K';
+
 /**
  * Runs the built program in a pseudo-terminal, and types an answer at each expected prompt. Any other prompt gets the end of input.
  *
@@ -21,14 +24,20 @@ export async function runInTerminal(
   const command = [process.execPath, PROGRAM, ...args]
     .map((word) => `'${word.replaceAll("'", "'\\''")}'`)
     .join(' ');
-  const child = spawn('script', ['--quiet', '--return', '--command', `stty cols ${columns} rows 50; ${command}`, '/dev/null'], {
-    env: { XDG_STATE_HOME: process.env['XDG_STATE_HOME'], ...env },
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
+  const child = spawn(
+    'script',
+    ['--quiet', '--return', '--command', `stty cols ${columns} rows 50; ${command}`, '/dev/null'],
+    {
+      env: { XDG_STATE_HOME: process.env['XDG_STATE_HOME'], ...env },
+      stdio: ['pipe', 'pipe', 'inherit'],
+    },
+  );
   const remaining = [...dialogue];
   let raw = '';
   let answeredUpTo = 0;
-  const readOutput = (): string => stripVTControlCharacters(raw).replaceAll('\r', '');
+  const readOutput = (): string => stripVTControlCharacters(
+      raw.replace(/[^\n]+/g, (line) => line.split(ERASE_LINE).at(-1)!),
+    ).replaceAll('\r', '');
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     raw += text;
     const output = readOutput();

@@ -32,7 +32,9 @@ export const printAuditReport: Action<typeof auditOptions> = async (invocation) 
   clusters.sort((a, b) => (a.cluster < b.cluster ? -1 : 1));
   if (clusters.length === 0) report.warn('the store has no clusters');
   if (options.csv === true)
-    await report.printFormattedPieces([`${[CSV_HEADER, ...clusters.flatMap(formatAuditAsCsv)].join('\n')}\n`]);
+    await report.printFormattedPieces([
+      `${[CSV_HEADER, ...clusters.flatMap(formatAuditAsCsv)].join('\n')}\n`,
+    ]);
   else report.answer({ clusters }, () => clusters.map(formatAudit).join('\n\n'));
   const incomplete = clusters.filter(({ unreadable }) => unreadable > 0);
   for (const { cluster, unreadable } of incomplete)

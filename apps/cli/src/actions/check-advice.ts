@@ -22,7 +22,12 @@ const HAS_OWN_ADVICE: ReadonlySet<string> = new Set([
  * @param isDamageRecorded whether the check recorded the damage in the store, which needs a key
  */
 export function listRepairSteps(
-  { problems, noted, putBack = [], tamperedSince }: Pick<CheckResult, 'problems' | 'noted'> & Partial<CheckResult>,
+  {
+    problems,
+    noted,
+    putBack = [],
+    tamperedSince,
+  }: Pick<CheckResult, 'problems' | 'noted'> & Partial<CheckResult>,
   store: string,
   isDamageRecorded: boolean,
 ): string[] {
@@ -32,7 +37,8 @@ export function listRepairSteps(
   const steps = listStepsForDamage({ problems: other, noted }, store, isDamageRecorded);
   if (undeletable.length === 0 || putBack.length > 0) return steps;
   const undeleteCommand = `${buildCommandForStore('check', store)} --undelete`;
-  if (tamperedSince === undefined) return [`Restore the objects from their older versions: ${undeleteCommand}`, ...steps];
+  if (tamperedSince === undefined)
+    return [`Restore the objects from their older versions: ${undeleteCommand}`, ...steps];
   // Backups and repairs would write into a store that an intruder may control.
   return [
     `Revoke the hosts' access key, and follow "After an intrusion" in the manual. It recovers with --as-of and a time before ${tamperedSince.toISOString()}.`,

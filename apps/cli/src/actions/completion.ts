@@ -7,7 +7,10 @@ import { UsageError } from '../usage-error.ts';
 
 const SHELLS = { bash: buildBashCompletion, zsh: buildZshCompletion, fish: buildFishCompletion } as const;
 
-export const printCompletionScript: Action<typeof completionOptions> = async ({ arguments: [shell], report }) => {
+export const printCompletionScript: Action<typeof completionOptions> = async ({
+  arguments: [shell],
+  report,
+}) => {
   if (shell === undefined || !Object.hasOwn(SHELLS, shell)) {
     throw new UsageError(`There is no completion for ${JSON.stringify(shell)}.`, 'Give bash, zsh or fish.');
   }

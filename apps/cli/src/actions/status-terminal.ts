@@ -1,6 +1,11 @@
 /* What `status` shows in a terminal: the columns that fit, each problem once, and the step to take first. */
 import { formatNameList } from '@etcd-kloset/errors';
-import { type ClusterState, isOngoingCriticalProblem, type Problem, PROBLEM_KINDS } from '@etcd-kloset/health';
+import {
+  type ClusterState,
+  isOngoingCriticalProblem,
+  type Problem,
+  PROBLEM_KINDS,
+} from '@etcd-kloset/health';
 import { formatDuration, formatTime } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 
@@ -42,7 +47,10 @@ export function formatProblemsForTerminal(
   const isConsequence = ({ causedBy }: Problem): boolean => causedBy !== undefined && ids.has(causedBy);
   const rootProblems = problems.filter((problem) => !isConsequence(problem));
   const first = rootProblems.find(({ severity }) => severity !== 'info');
-  const groups = Map.groupBy(rootProblems, (problem) => `${problem.severity} ${problem.code} ${formatAdvice(problem)}`);
+  const groups = Map.groupBy(
+    rootProblems,
+    (problem) => `${problem.severity} ${problem.code} ${formatAdvice(problem)}`,
+  );
   const paragraphs = Array.from(groups.values(), (group) => {
     const problem = group[0]!;
     const consequences = problems
@@ -50,7 +58,9 @@ export function formatProblemsForTerminal(
       .map(({ code }) => PROBLEM_KINDS[code].title);
     const causes = new Set(
       group.map(({ cause, clusters }) =>
-        group.every((other) => other.cause === cause) || clusters.length !== 1 ? cause : `${clusters[0]!}: ${cause}`,
+        group.every((other) => other.cause === cause) || clusters.length !== 1
+          ? cause
+          : `${clusters[0]!}: ${cause}`,
       ),
     );
     const clusters = [...new Set(group.flatMap((each) => each.clusters))];
@@ -65,7 +75,10 @@ export function formatProblemsForTerminal(
     ].join('\n');
   });
   const subject = groups.size > 1 && first !== undefined ? `, for "${PROBLEM_KINDS[first.code].title}"` : '';
-  return [...paragraphs, ...(first === undefined ? [] : [`Next${subject}:\n${indent(formatAdvice(first))}`])].join('\n\n');
+  return [
+    ...paragraphs,
+    ...(first === undefined ? [] : [`Next${subject}:\n${indent(formatAdvice(first))}`]),
+  ].join('\n\n');
 }
 
 function indent(text: string): string {

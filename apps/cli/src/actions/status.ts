@@ -77,7 +77,10 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
         problems: problemList.problems.map(toProblemDocument),
         clusters: clusters.map((state) => toClusterDocument(state, now)),
       },
-      () => (clusters.length === 0 ? '' : (isForTerminal ? formatClustersForTerminal : formatClusters)(clusters, now)),
+      () =>
+        clusters.length === 0
+          ? ''
+          : (isForTerminal ? formatClustersForTerminal : formatClusters)(clusters, now),
     );
     return isHealthy;
   };
@@ -127,7 +130,8 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
   if (isForTerminal) {
     const isHealthy = printStatusAndCheckHealthy({ clusters, problemList });
     const advise = (problem: Problem): string => unknownClusterAdvice ?? formatAdviceForTerminal(problem);
-    if (problemList.problems.length > 0) report.explain(`\n${formatProblemsForTerminal(problemList.problems, advise)}`);
+    if (problemList.problems.length > 0)
+      report.explain(`\n${formatProblemsForTerminal(problemList.problems, advise)}`);
     return isHealthy ? 0 : 1;
   }
   for (const problem of problemList.problems) {

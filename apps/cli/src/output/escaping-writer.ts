@@ -27,7 +27,10 @@ export function createEscapingWriter(stream: NodeJS.WritableStream): SafeWriter 
 }
 
 /** Escapes a message, and fits it to the stream if that is a terminal. */
-export function prepareMessage(text: string, stream: NodeJS.WritableStream & { readonly isTTY?: boolean }): string {
+export function prepareMessage(
+  text: string,
+  stream: NodeJS.WritableStream & { readonly isTTY?: boolean },
+): string {
   const printableText = escapeForTerminal(text);
   const widths = measureTerminal(stream);
   return widths === undefined ? printableText : fitText(printableText, widths);

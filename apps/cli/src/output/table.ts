@@ -18,7 +18,13 @@ export function formatTableWithin(
 ): string {
   const table = formatTable(columns, rows);
   const [title, ...otherTitles] = optionalTitles;
-  if (width === undefined || title === undefined || table.split('\n').every((line) => line.length <= width)) return table;
+  if (width === undefined || title === undefined || table.split('\n').every((line) => line.length <= width))
+    return table;
   const isKept = (_: unknown, at: number): boolean => columns[at]!.title !== title;
-  return formatTableWithin(width, otherTitles, columns.filter(isKept), rows.map((row) => row.filter(isKept)));
+  return formatTableWithin(
+    width,
+    otherTitles,
+    columns.filter(isKept),
+    rows.map((row) => row.filter(isKept)),
+  );
 }

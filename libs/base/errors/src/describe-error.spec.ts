@@ -39,9 +39,15 @@ describe('describeError', () => {
 
   it('does not repeat a network error that the message has explained', () => {
     const cause = new Error('connect ECONNREFUSED 10.0.0.1:9000');
-    expect(describeError(new Error('It refuses connections.', { cause }))).toBe('It refuses connections (10.0.0.1:9000).');
-    expect(describeError(new Error('10.0.0.1:9000 refuses connections.', { cause }))).toBe('10.0.0.1:9000 refuses connections.');
-    expect(describeError(new Error('It failed.', { cause }))).toBe('It failed: connect ECONNREFUSED 10.0.0.1:9000');
+    expect(describeError(new Error('It refuses connections.', { cause }))).toBe(
+      'It refuses connections (10.0.0.1:9000).',
+    );
+    expect(describeError(new Error('10.0.0.1:9000 refuses connections.', { cause }))).toBe(
+      '10.0.0.1:9000 refuses connections.',
+    );
+    expect(describeError(new Error('It failed.', { cause }))).toBe(
+      'It failed: connect ECONNREFUSED 10.0.0.1:9000',
+    );
   });
 
   it('does not change text that only resembles an OpenSSL error', () => {

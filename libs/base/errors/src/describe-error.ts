@@ -21,7 +21,9 @@ export function describeError(error: unknown): string {
     const address = findAddressOfExplainedError(chainMessages.at(-1), text);
     if (address !== undefined) {
       const explanation = chainMessages.pop()!;
-      chainMessages.push(explanation.includes(address) ? explanation : explanation.replace(/(?=\.?$)/, ` (${address})`));
+      chainMessages.push(
+        explanation.includes(address) ? explanation : explanation.replace(/(?=\.?$)/, ` (${address})`),
+      );
     } else if (!chainMessages.some((part) => part.includes(text))) chainMessages.push(text);
   }
   const advice = isKlosetError(error) && error.advice !== undefined ? `\n${error.advice}` : '';

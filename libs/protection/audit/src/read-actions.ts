@@ -44,7 +44,9 @@ export function describeIncident(id: string): string {
   const [kind = '', subject = ''] = id.split('/');
   const name = INCIDENT_NAMES.get(kind);
   const time = /^(\d{4})-?(\d\d)-?(\d\d)t(\d\d):?(\d\d)/i.exec(subject);
-  return name === undefined || time === null ? id : `${name} ${time.slice(1, 4).join('-')} ${time.slice(4).join(':')}Z`;
+  return name === undefined || time === null
+    ? id
+    : `${name} ${time.slice(1, 4).join('-')} ${time.slice(4).join(':')}Z`;
 }
 
 /** @throws StorageError */

@@ -7,13 +7,19 @@ const fit = (text: string, width = 40): string => fitText(text, { text: width, t
 
 /** Returns the arguments that the commands of a script receive from bash. */
 function readArguments(script: string): string[] {
-  return execFileSync('bash', ['-c', `kubectl() { printf '%s\\0' "$@"; }\n${script}`], { encoding: 'utf8' }).split('\0');
+  return execFileSync('bash', ['-c', `kubectl() { printf '%s\\0' "$@"; }\n${script}`], {
+    encoding: 'utf8',
+  }).split('\0');
 }
 
 describe('text in a terminal', () => {
   it('continues below its label, list marker or first line', () => {
     const words = 'one two three four five six seven eight nine';
-    expect(fit([`warning: ${words}`, `  1. ${words}`, `  ok  etcd  ${words}`, `# ${words}`].join('\n')).split('\n')).toEqual([
+    expect(
+      fit([`warning: ${words}`, `  1. ${words}`, `  ok  etcd  ${words}`, `# ${words}`].join('\n')).split(
+        '\n',
+      ),
+    ).toEqual([
       ...['warning: one two three four five six', '  seven eight nine'],
       ...['  1. one two three four five six seven', '     eight nine'],
       ...['  ok  etcd  one two three four five six', '            seven eight nine'],
@@ -27,6 +33,9 @@ describe('text in a terminal', () => {
       '       etcd-kloset recover --undo \\',
       '         --ssh cp1,cp2,cp3',
     ]);
+    expect(fit('    etcd-kloset recover --undo --ssh cp1,cp2,cp3')).toBe(
+      '    etcd-kloset recover --undo \\\n      --ssh cp1,cp2,cp3',
+    );
     expect(fit('Run `etcd-kloset repair --store /srv/backups --yes`, and check.').split('\n')).toEqual([
       'Run',
       '    etcd-kloset repair \\',
@@ -37,8 +46,13 @@ describe('text in a terminal', () => {
 
   it('does not change what a pasted command receives', () => {
     const word = fc.string({ unit: fc.constantFrom(...Array.from(`ab-- '"\\$()#|\n`)), maxLength: 14 });
-    const commands = fc.sample(fc.array(word, { minLength: 6, maxLength: 12 }), 300).map((words) => formatShellCommand(['kubectl', ...words]));
-    const script = [...commands, `kubectl $(echo one two three four five six seven) "$(echo "a  b" c d e f g h i j k l m)" a\\ b # the last words`].join('\n');
+    const commands = fc
+      .sample(fc.array(word, { minLength: 6, maxLength: 12 }), 300)
+      .map((words) => formatShellCommand(['kubectl', ...words]));
+    const script = [
+      ...commands,
+      `kubectl $(echo one two three four five six seven) "$(echo "a  b" c d e f g h i j k l m)" a\\ b # the last words`,
+    ].join('\n');
     expect(fit(script).split('\\\n').length).toBeGreaterThan(200);
     expect(readArguments(fit(script))).toEqual(readArguments(script));
   });
@@ -58,7 +72,10 @@ describe('text in a terminal', () => {
 
 describe('a table in a terminal', () => {
   it('wraps its last column', () => {
-    const table = formatTable([{ title: 'HOST' }, { title: 'DATA' }], [['cp1', 'one two three four five six seven eight']]);
+    const table = formatTable(
+      [{ title: 'HOST' }, { title: 'DATA' }],
+      [['cp1', 'one two three four five six seven eight']],
+    );
     expect(fit(table)).toBe('HOST  DATA\ncp1   one two three four five six seven\n        eight');
   });
 

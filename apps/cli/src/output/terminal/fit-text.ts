@@ -25,7 +25,7 @@ export function measureTerminal(
 export function fitText(text: string, widths: Widths): string {
   const lines = text.split('\n');
   const fitted: string[][] = [];
-  for (let at = 0; at < lines.length; ) {
+  for (let at = 0; at < lines.length;) {
     const heredocEnd = findHeredocEnd(lines, at);
     if (heredocEnd > at) {
       fitted.push(lines.slice(at, heredocEnd));
@@ -44,5 +44,7 @@ export function fitText(text: string, widths: Widths): string {
 /** A here-document is a command's input, so it must stay as it is. @returns -1 if none begins in this line */
 function findHeredocEnd(lines: readonly string[], at: number): number {
   const delimiter = /<<'?([A-Z]+)'?$/.exec(lines[at]!)?.[1];
-  return delimiter === undefined ? -1 : lines.findIndex((line, index) => index > at && line.trim() === delimiter);
+  return delimiter === undefined
+    ? -1
+    : lines.findIndex((line, index) => index > at && line.trim() === delimiter);
 }

@@ -22,7 +22,9 @@ export function findTable(lines: readonly string[], at: number): Table | undefin
   let end = at + 1;
   for (; end < lines.length && /\S {2}|^ /.test(lines[end]!) && !HEADER.test(lines[end]!); end++) {
     const row = lines[end]!;
-    const remaining = candidates.map((starts) => starts.filter((start) => !row.slice(start - 2, start).trim()));
+    const remaining = candidates.map((starts) =>
+      starts.filter((start) => !row.slice(start - 2, start).trim()),
+    );
     if (remaining.some((starts) => starts.length === 0)) break;
     candidates = remaining;
   }
@@ -44,7 +46,8 @@ export function foldTable({ lines, starts }: Table, width: number): string[] {
     1,
     starts.findLastIndex((start) => start - 2 <= width),
   );
-  const readCell = (line: string, column: number): string => line.slice(starts[column], starts[column + 1]).trim();
+  const readCell = (line: string, column: number): string =>
+    line.slice(starts[column], starts[column + 1]).trim();
   return lines.flatMap((line, row) => {
     const movedCells = starts.flatMap((_, column) =>
       row === 0 || column < keptCount || ['', '-'].includes(readCell(line, column))

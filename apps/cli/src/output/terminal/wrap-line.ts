@@ -1,7 +1,8 @@
 import { breakCommand, findTrailingCommand } from './break-command.ts';
 
-/** A line of JSON, or an indented command of an unknown program. The terminal wraps it in a way that can be pasted. */
-const UNBREAKABLE = /^\s*(?:[{[]|"[^"]*"(?::|,?$))|^\s+(?!.*(?:\S {2}|\S[.:]$|[,.] ))[a-z/.].*(?: --?\w| && | \| |\$\()/;
+const JSON_LINE = /^\s*(?:[{[]|"[^"]*"(?::|,?$))/;
+/** An indented command of another program is left to the terminal, whose wrapping does not affect a paste. */
+const UNKNOWN_COMMAND = /^\s+(?!.*(?:\S {2}|\S[.:]$|[,.] ))[a-z/.].*(?: --?\w| && | \| |\$\()/;
 /** The label of a field, or the marker of a list item. Further lines begin below the text that follows it. */
 const LABEL = /^.{0,38}\S {2,}(?=\S)|^\s*(?:-|\d+\.) /;
 /** Markers that every line must repeat. */
@@ -9,10 +10,12 @@ const COMMENT = /^\s*(?:#|\*{3}) /;
 
 /** Wraps one line of prose. A command that does not fit gets lines of its own. */
 export function wrapLine(line: string, width: number): string[] {
-  if (line.length <= width || UNBREAKABLE.test(line)) return [line];
+  if (line.length <= width) return [line];
+  const commandPosition = findTrailingCommand(line);
+  if (JSON_LINE.test(line) || (commandPosition === undefined && UNKNOWN_COMMAND.test(line))) return [line];
   const comment = COMMENT.exec(line)?.[0];
   if (comment !== undefined) return wrapProse(comment, line.slice(comment.length), comment, width);
-  const label = LABEL.exec(line.slice(0, findTrailingCommand(line)))?.[0] ?? /^\s*/.exec(line)![0];
+  const label = LABEL.exec(line.slice(0, commandPosition))?.[0] ?? /^\s*/.exec(line)![0];
   const text = line.slice(label.length);
   // Further lines are always indented, so that a name or an error cannot fake a line of our output.
   const indent = ' '.repeat(label.length || 2);

@@ -17,12 +17,15 @@ export function listAlarmFindings(serving: DiagnosedHost): Finding[] {
   // `--cluster` would wait for each silent member until the timeout, and then fail.
   const { members } = state.cluster!;
   const answering = members.filter(({ status }) => status !== undefined);
-  const otherUrls = answering.flatMap((each) => (isSameMember(each, member) ? [] : (each.clientUrls[0] ?? [])));
+  const otherUrls = answering.flatMap((each) =>
+    isSameMember(each, member) ? [] : (each.clientUrls[0] ?? []),
+  );
   const [scope, scopeOptions] =
     answering.length === members.length
       ? ['all members', ['--cluster']]
       : ['the members that answer', otherUrls.length === 0 ? [] : ['--endpoints', otherUrls.join(',')]];
-  const onMembers = (...words: string[]): string => `${etcdctl} ${formatShellCommand([...words, ...scopeOptions])}`;
+  const onMembers = (...words: string[]): string =>
+    `${etcdctl} ${formatShellCommand([...words, ...scopeOptions])}`;
   const quorumWarning = isNeededForQuorum(member, serving) ? '. That costs the quorum while it runs' : '';
   const findings: Finding[] = [];
   if (alarms.includes('NOSPACE')) {
@@ -49,12 +52,10 @@ export function listAlarmFindings(serving: DiagnosedHost): Finding[] {
       steps: [
         { action: `On ${name}, compare the members`, command: onMembers('endpoint', 'hashkv') },
         {
-          action:
-            `If one member differs, stop it${quorumWarning && ', which costs the quorum'}, disarm the alarm, and replace its data with --rejoin. Otherwise recover from a verified snapshot`,
+          action: `If one member differs, stop it${quorumWarning && ', which costs the quorum'}, disarm the alarm, and replace its data with --rejoin. Otherwise recover from a verified snapshot`,
         },
       ],
     });
   }
   return findings;
 }
-

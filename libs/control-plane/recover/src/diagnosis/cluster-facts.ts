@@ -34,4 +34,3 @@ export interface ClusterFacts {
   readonly fromMemberCommand: string;
   readonly suggestRejoin: (servingHost: string, returningHosts: readonly string[]) => string;
 }
-

@@ -3,7 +3,11 @@ import { diagnoseCluster } from './diagnose-cluster.ts';
 import { type Diagnosis, formatDiagnosis } from './diagnosis.ts';
 
 const NAMES = ['cp1', 'cp2', 'cp3'];
-const identify = (name: string) => ({ name, peerUrls: [`https://${name}:2380`], clientUrls: [`https://${name}:2379`] });
+const identify = (name: string) => ({
+  name,
+  peerUrls: [`https://${name}:2380`],
+  clientUrls: [`https://${name}:2379`],
+});
 
 interface Faults {
   readonly damaged?: readonly string[];
@@ -12,13 +16,20 @@ interface Faults {
   readonly alarm?: string;
 }
 
-function diagnose({ damaged = [], stopped = [], expired = [], alarm }: Faults, facts: Partial<ClusterFacts> = {}): Diagnosis {
+function diagnose(
+  { damaged = [], stopped = [], expired = [], alarm }: Faults,
+  facts: Partial<ClusterFacts> = {},
+): Diagnosis {
   const running = NAMES.filter((name) => ![...damaged, ...stopped].includes(name));
   const members = NAMES.map((name) => ({
     ...identify(name),
     status: running.includes(name) ? { revision: 9 } : undefined,
   }));
-  const cluster = { quorum: running.length > 1, members, alarms: alarm === undefined ? [] : [{ type: alarm }] };
+  const cluster = {
+    quorum: running.length > 1,
+    members,
+    alarms: alarm === undefined ? [] : [{ type: alarm }],
+  };
   const hosts = NAMES.map((name) => ({
     name,
     member: { ...identify(name), kind: 'systemd', unit: 'etcd.service' },
@@ -51,13 +62,18 @@ describe('the diagnosis of several faults', () => {
   it('lists a damaged member beside the expired certificate of another, and says that its renewal costs the quorum', () => {
     const diagnosis = diagnose({ damaged: ['cp3'], expired: ['cp2'] });
     expect(listProblems(diagnosis)).toEqual(['expired-certificate', 'broken-member']);
-    expect(formatDiagnosis(diagnosis)).toMatch(/costs the quorum until etcd on cp2 runs[^]*restart[^]*--rejoin cp3$/);
+    expect(formatDiagnosis(diagnosis)).toMatch(
+      /costs the quorum until etcd on cp2 runs[^]*restart[^]*--rejoin cp3$/,
+    );
     expect(formatDiagnosis(diagnose({ expired: ['cp2'] }))).not.toContain('costs the quorum');
   });
 
   it("lets a host's fault explain only its own member", () => {
     expect(listProblems(diagnose({ stopped: ['cp2'], expired: ['cp2'] }))).toEqual(['expired-certificate']);
-    expect(listProblems(diagnose({ stopped: ['cp2', 'cp3'], expired: ['cp2', 'cp3'] }))).toEqual(['expired-certificate', 'expired-certificate']);
+    expect(listProblems(diagnose({ stopped: ['cp2', 'cp3'], expired: ['cp2', 'cp3'] }))).toEqual([
+      'expired-certificate',
+      'expired-certificate',
+    ]);
     expect(formatDiagnosis(diagnose({ stopped: ['cp2'], expired: ['cp2'], damaged: ['cp3'] }))).toMatch(
       /On cp2, server.crt expired[^]*no quorum.* On cp3, the database is truncated/,
     );
@@ -80,7 +96,10 @@ describe('the diagnosis of several faults', () => {
 describe('the diagnosis after an intrusion', () => {
   it('offers no other remedy during the alarm', () => {
     const intrusion = { problem: 'intrusion', detail: '', remedy: 'investigate', steps: [] } as const;
-    expect(diagnose({ damaged: ['cp3'] }, { intrusion })).toMatchObject([intrusion, { problem: 'broken-member', steps: [] }]);
+    expect(diagnose({ damaged: ['cp3'] }, { intrusion })).toMatchObject([
+      intrusion,
+      { problem: 'broken-member', steps: [] },
+    ]);
   });
 
   it.each(['yes', 'no'] as const)('keeps the old hosts off with --as-of (running: %s)', (answer) => {

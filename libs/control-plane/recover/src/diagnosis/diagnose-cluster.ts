@@ -185,7 +185,8 @@ function diagnoseOutage(facts: ClusterFacts): Finding[] {
   );
   if (running.length >= computeQuorumSize(hosts.length + otherVoters.length)) {
     const detail = `etcd runs on ${formatNames(running)}, which is a majority, so the cluster may still serve.`;
-    if (hosts.length > 0 && !facts.isAsOf) return [describeBrokenMembers(facts, hosts, running[0]!.name, detail)];
+    if (hosts.length > 0 && !facts.isAsOf)
+      return [describeBrokenMembers(facts, hosts, running[0]!.name, detail)];
     const step = facts.isAsOf
       ? keepOff(running.map(({ name }) => name))
       : { action: 'Name those hosts in --ssh to inspect them' };
@@ -195,9 +196,11 @@ function diagnoseOutage(facts: ClusterFacts): Finding[] {
     otherVoters.length === 0
       ? []
       : [
-          facts.isAsOf ? keepOff(otherVoters.map(({ name }) => name)) : {
-            action: `The data on ${formatNames(otherVoters)} was not inspected, and may be newer. If you can, start etcd there and name all hosts in --ssh`,
-          },
+          facts.isAsOf
+            ? keepOff(otherVoters.map(({ name }) => name))
+            : {
+                action: `The data on ${formatNames(otherVoters)} was not inspected, and may be newer. If you can, start etcd there and name all hosts in --ssh`,
+              },
         ];
   const finding = usable.length === 0 ? describeLostData(facts) : describeLostQuorum(facts, usable);
   return [{ ...finding, steps: [...otherHostSteps, ...finding.steps] }];
@@ -276,7 +279,8 @@ function describeLostQuorum(
 function describeLostData({ hosts, backup }: ClusterFacts): Finding {
   const hostsByCause = Map.groupBy(
     hosts,
-    ({ state }) => describeDamage(state) ?? `the data ends at revision ${formatCount(findHighestMemberRevision(state))}`,
+    ({ state }) =>
+      describeDamage(state) ?? `the data ends at revision ${formatCount(findHighestMemberRevision(state))}`,
   );
   const causes = Array.from(hostsByCause, ([cause, group]) => ` On ${formatNames(group)}, ${cause}.`);
   return {

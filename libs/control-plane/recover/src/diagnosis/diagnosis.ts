@@ -66,10 +66,17 @@ export function formatDiagnosis(diagnosis: Diagnosis): string {
  *
  * @param override how to recover nevertheless
  */
-export function recommendAgainstRecovery(message: string, { detail, steps }: Finding, override: string, isJson: boolean): RecoverError {
+export function recommendAgainstRecovery(
+  message: string,
+  { detail, steps }: Finding,
+  override: string,
+  isJson: boolean,
+): RecoverError {
   return new RecoverError('recover.not-agreed', isJson ? `${message}. ${detail}` : message, {
     advice: [
-      ...(isJson ? ['Nothing was changed.', ...formatSteps(steps)] : ['Nothing was changed. Next: follow the steps of the diagnosis.']),
+      ...(isJson
+        ? ['Nothing was changed.', ...formatSteps(steps)]
+        : ['Nothing was changed. Next: follow the steps of the diagnosis.']),
       `To recover nevertheless, ${override}.`,
     ].join('\n'),
   });

@@ -10,10 +10,17 @@ export function hasHostFault({ state }: DiagnosedHost): boolean {
 }
 
 /** @param serving a host whose member serves with a quorum */
-export function listHostFaults({ name, member, state }: DiagnosedHost, serving: DiagnosedHost | undefined): Finding[] {
+export function listHostFaults(
+  { name, member, state }: DiagnosedHost,
+  serving: DiagnosedHost | undefined,
+): Finding[] {
   const quorumWarnings =
     serving !== undefined && state.peer.isRunning.answer !== 'no' && isNeededForQuorum(member, serving)
-      ? [{ action: `The next step costs the quorum until etcd on ${name} runs again, because ${serving.state.cluster!.members.length === 1 ? 'it is the only member' : 'too few other members answer. If you can, repair those first'}` }]
+      ? [
+          {
+            action: `The next step costs the quorum until etcd on ${name} runs again, because ${serving.state.cluster!.members.length === 1 ? 'it is the only member' : 'too few other members answer. If you can, repair those first'}`,
+          },
+        ]
       : [];
   const findings = state.fullDisks.map(({ folder, freeBytes }): Finding => ({
     problem: 'full-disk',
@@ -47,4 +54,3 @@ export function suggestRestart({ name, member }: Pick<DiagnosedHost, 'name' | 'm
     command: `systemctl restart --no-block ${member.unit ?? 'kubelet'}`,
   };
 }
-

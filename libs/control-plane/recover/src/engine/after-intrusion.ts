@@ -6,12 +6,19 @@ import { RecoverError } from '../errors.ts';
 import { type Session } from './session.ts';
 
 /** Whether the old hosts and the store's keys must be distrusted. */
-export function isAfterIntrusion({ asOf }: { readonly asOf?: string | undefined }, diagnosis: Diagnosis = []): boolean {
+export function isAfterIntrusion(
+  { asOf }: { readonly asOf?: string | undefined },
+  diagnosis: Diagnosis = [],
+): boolean {
   return asOf !== undefined || diagnosis.some(({ problem }) => problem === 'intrusion');
 }
 
-export function describeIntrusion({ repeatedOptions, storeOptions }: Session, alarms: readonly string[]): Finding {
-  const { store, storeId, cluster, keyFile, keyCommand, passphraseFile, sshProgram, distribution } = repeatedOptions;
+export function describeIntrusion(
+  { repeatedOptions, storeOptions }: Session,
+  alarms: readonly string[],
+): Finding {
+  const { store, storeId, cluster, keyFile, keyCommand, passphraseFile, sshProgram, distribution } =
+    repeatedOptions;
   const command = suggestCommand('recover', [], {
     ssh: 'BLANK_HOSTS',
     asOf: 'TIME',
@@ -38,13 +45,17 @@ export function describeIntrusion({ repeatedOptions, storeOptions }: Session, al
 }
 
 export function refuseRecovery({ detail, steps }: Finding): RecoverError {
-  return new RecoverError('recover.not-agreed', `--yes alone does not restore what may be forged. ${detail}`, {
-    advice: [
-      'Nothing was changed.',
-      ...formatSteps(steps),
-      'To recover nevertheless, add --accept-data-loss.',
-    ].join('\n'),
-  });
+  return new RecoverError(
+    'recover.not-agreed',
+    `--yes alone does not restore what may be forged. ${detail}`,
+    {
+      advice: [
+        'Nothing was changed.',
+        ...formatSteps(steps),
+        'To recover nevertheless, add --accept-data-loss.',
+      ].join('\n'),
+    },
+  );
 }
 
 /** These steps replace those that rejoin the old hosts, protect the new ones, or undo the recovery. */
@@ -54,7 +65,9 @@ export function listStepsAfterIntrusion(oldMembers: readonly string[], hasNodes:
     ...(oldMembers.length === 0
       ? []
       : [`Keep ${names} off and out of the load balancer. An intruder may control the old hosts.`]),
-    ...(oldMembers.length > 0 && hasNodes ? [`Remove their nodes: kubectl delete node ${oldMembers.join(' ')}`] : []),
+    ...(oldMembers.length > 0 && hasNodes
+      ? [`Remove their nodes: kubectl delete node ${oldMembers.join(' ')}`]
+      : []),
     'Replace all Secrets and certificate authorities before you open the cluster to the network. An intruder could read them.',
     'Do not back up to this store, because its keys may be stolen. Move to a clean store with new keys, as in step 4 of "After an intrusion" in the manual.',
   ];

@@ -74,7 +74,12 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
     finding !== undefined &&
     !['member', 'snapshot'].includes(finding.remedy)
   ) {
-    throw recommendAgainstRecovery('no recovery is recommended', finding, 'name a restore point or give --from-member', isJson);
+    throw recommendAgainstRecovery(
+      'no recovery is recommended',
+      finding,
+      'name a restore point or give --from-member',
+      isJson,
+    );
   }
   if (hasLostData(memberState, summary)) return chooseSourceAfterDataLoss(sourceInputs, summary!);
   if (requestedSource !== undefined) return requestedSource;
@@ -94,13 +99,15 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
       'recover.not-agreed',
       'you can recover from a member or from a snapshot, and the command chose neither',
       {
-        advice: !isJson ? 'Nothing was changed. Next: follow the steps of the diagnosis, which end with the recommended choice.' : `Run: ${rankSources(sourceInputs.diagnosis)
-          .flatMap((source) =>
-            source === 'snapshot'
-              ? [sourceInputs.newestWriteCommand ?? [], commandBySource.snapshot].flat()
-              : commandBySource.member,
-          )
-          .join('\nor:  ')}`,
+        advice: !isJson
+          ? 'Nothing was changed. Next: follow the steps of the diagnosis, which end with the recommended choice.'
+          : `Run: ${rankSources(sourceInputs.diagnosis)
+              .flatMap((source) =>
+                source === 'snapshot'
+                  ? [sourceInputs.newestWriteCommand ?? [], commandBySource.snapshot].flat()
+                  : commandBySource.member,
+              )
+              .join('\nor:  ')}`,
       },
     );
   }

@@ -155,6 +155,7 @@ export function requireConsentToNeedlessRecovery(
     session.report.explain(text);
     throw new PlanOnly({ plan: text, diagnosis });
   }
-  if (options.yes !== true || isPlanOnly(session)) return [`${warning} With --yes, it also needs --accept-data-loss`];
+  if (options.yes !== true || isPlanOnly(session))
+    return [`${warning} With --yes, it also needs --accept-data-loss`];
   throw recommendAgainstRecovery(message, finding, 'add --accept-data-loss', options.json === true);
 }

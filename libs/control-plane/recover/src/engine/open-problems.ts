@@ -25,20 +25,25 @@ interface OpenProblems {
  */
 export async function reportOpenProblems(session: Session): Promise<Finding | undefined> {
   const { options, report, storeOptions, signal } = session;
-  const { alarms, others } = await unlessAborted(withTimeout(readOpenProblems(session), READ_TIMEOUT_MS, () => new Error('the store answers too slowly')), signal).catch(
-    (error: unknown): OpenProblems => {
-      signal.throwIfAborted();
-      warnOfUnknownAlarms(session, error instanceof Error ? error.message : describeError(error));
-      return { alarms: [], others: [] };
-    },
-  );
+  const { alarms, others } = await unlessAborted(
+    withTimeout(readOpenProblems(session), READ_TIMEOUT_MS, () => new Error('the store answers too slowly')),
+    signal,
+  ).catch((error: unknown): OpenProblems => {
+    signal.throwIfAborted();
+    warnOfUnknownAlarms(session, error instanceof Error ? error.message : describeError(error));
+    return { alarms: [], others: [] };
+  });
   if (others.length > 0 && storeOptions.asOf === undefined)
-    report.explain(['Open problems, as in `status`:', ...others.map((each) => `  ${formatProblem(each)}`)].join('\n'));
+    report.explain(
+      ['Open problems, as in `status`:', ...others.map((each) => `  ${formatProblem(each)}`)].join('\n'),
+    );
   if (alarms.length === 0) return undefined;
   const finding = describeIntrusion(session, alarms.map(formatProblem));
   if (options.yes === true && options.acceptDataLoss !== true && !isPlanOnly(session))
     throw refuseRecovery(finding);
-  report.warn('an intrusion alarm is open, so the data may be forged. See "After an intrusion" in the manual');
+  report.warn(
+    'an intrusion alarm is open, so the data may be forged. See "After an intrusion" in the manual',
+  );
   return finding;
 }
 

@@ -51,9 +51,12 @@ export function listOtherHostNotes(
       `${excludedNamesText} will not be in the new cluster. Stop ${programs} there first, and keep them stopped across a reboot.`,
       'With their old data they would form a second cluster that accepts writes. This also applies to a host that is powered off now.',
     );
-    if (mayOldHostsReturn) lines.push(`They can join later as new members, without their old data.${
-        isFirstHost ? ' If they are to be recovered as well, name all members with --initial-cluster.' : ''
-      }`);
+    if (mayOldHostsReturn)
+      lines.push(
+        `They can join later as new members, without their old data.${
+          isFirstHost ? ' If they are to be recovered as well, name all members with --initial-cluster.' : ''
+        }`,
+      );
   }
   if (!isFirstHost) return lines;
   const otherNames = [...members.keys()].filter((memberName) => memberName !== name);

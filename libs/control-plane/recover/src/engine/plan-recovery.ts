@@ -166,7 +166,9 @@ export async function planRecovery(
     ...(recoveryPlan && { plan: serializePlan(recoveryPlan) }),
     nextSteps: [
       ...(versionFindings?.next ?? []),
-      ...(isDataLost && !isAfterIntrusion(recoveryPlanChoices, diagnosis) ? [describeHowToResumeRetention(session, recoveryPlanChoices.cluster)] : []),
+      ...(isDataLost && !isAfterIntrusion(recoveryPlanChoices, diagnosis)
+        ? [describeHowToResumeRetention(session, recoveryPlanChoices.cluster)]
+        : []),
     ],
   });
   if (!isLocal) await requireAllHostsOrConsent(session, participants, oldMembers, members, unreachable);

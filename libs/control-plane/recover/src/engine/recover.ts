@@ -63,7 +63,11 @@ export async function recover(request: RecoverRequest): Promise<0 | 1> {
   } catch (error) {
     if (!(error instanceof PlanOnly)) throw error;
     // --json: with --dry-run, or with --ssh and without --yes
-    report.answer({ dryRun: true, ...error.plan }, () => `This was a dry run. No etcd was changed.${error.hasFindings ? '\nNext: follow the steps of the diagnosis above.' : ''}`);
+    report.answer(
+      { dryRun: true, ...error.plan },
+      () =>
+        `This was a dry run. No etcd was changed.${error.hasFindings ? '\nNext: follow the steps of the diagnosis above.' : ''}`,
+    );
     return 0;
   } finally {
     session.waitNotices.stop();
@@ -145,9 +149,11 @@ async function openRecoverySource(session: Session, hosts: readonly Host[] = [])
   }
   const givenPlan = await readRecoveryPlanOption(session, hosts[0]?.journal);
   const diagnosedHosts = hosts.filter((host) => !hasDistributionRestoreCommand(host));
-  const wantsNewestWrite = intrusion === undefined && await askToRestoreNewestWrite(session, (snapshot) =>
-    reportEarlyDiagnosis(session, diagnosedHosts, snapshot),
-  );
+  const wantsNewestWrite =
+    intrusion === undefined &&
+    (await askToRestoreNewestWrite(session, (snapshot) =>
+      reportEarlyDiagnosis(session, diagnosedHosts, snapshot),
+    ));
   const requestedRestoreTime = wantsNewestWrite ? 'now' : options.time;
   const point = await (givenPlan === undefined
     ? openRestorePoint(session, { ...options, time: requestedRestoreTime })

@@ -245,7 +245,14 @@ async function formatPlan(
     const isFirstHost = !isResumed && session.options.recoveryPlan === undefined;
     return [
       ...lines,
-      ...listOtherHostNotes(journal.host, cluster, lastKnownOldMembers, excluded, isFirstHost, mayOldHostsReturn),
+      ...listOtherHostNotes(
+        journal.host,
+        cluster,
+        lastKnownOldMembers,
+        excluded,
+        isFirstHost,
+        mayOldHostsReturn,
+      ),
     ];
   }
   if (excluded.length > 0) {
@@ -288,7 +295,11 @@ function listNextSteps(
       : []),
   ];
   if (isAfterIntrusion(journal.choices, recovery.diagnosis))
-    return [...finishingSteps, ...listStepsAfterIntrusion(excludedNames, host.kind === 'kubeadm'), ...(journal.nextSteps ?? [])];
+    return [
+      ...finishingSteps,
+      ...listStepsAfterIntrusion(excludedNames, host.kind === 'kubeadm'),
+      ...(journal.nextSteps ?? []),
+    ];
   return [
     ...finishingSteps,
     ...listStepsAfterReplacement(session, journal.choices.cluster, newHosts, excludedNames),

@@ -28,7 +28,8 @@ export async function checkTampering(
             restoreObject(storage, name, bytes, report, was),
           )
         : '';
-    const message = `${describeTampering(tampered)}; its original is version ${original.version}. ${outcome ?? 'That version cannot be read. Retrieve it from cold storage first.'}`.trimEnd();
+    const message =
+      `${describeTampering(tampered)}; its original is version ${original.version}. ${outcome ?? 'That version cannot be read. Retrieve it from cold storage first.'}`.trimEnd();
     return [
       {
         object: name,

@@ -194,9 +194,7 @@ export async function tryRecoverFromOlderVersion<T>(
   const intactVersionPhrase = `version ${intactVersion.version} of ${intactVersion.modified.toISOString()} is intact`;
   const problem = originalFinding.problem === 'missing' ? 'deleted' : 'overwritten';
   const outcome =
-    options.putBack === true
-      ? await restoreObject(storage, name, olderVersionBytes!, report, problem)
-      : '';
+    options.putBack === true ? await restoreObject(storage, name, olderVersionBytes!, report, problem) : '';
   // Restores find the change log by listing it, and a listing omits deleted objects.
   const effectOnRestores =
     problem === 'deleted' && name.startsWith(CHANGE_LOG_PREFIX)
@@ -206,7 +204,8 @@ export async function tryRecoverFromOlderVersion<T>(
     result: intactVersion.result,
     found: {
       problem,
-      message: `${name} was ${problem}; its older ${intactVersionPhrase}, ${effectOnRestores}. ${outcome}`.trimEnd(),
+      message:
+        `${name} was ${problem}; its older ${intactVersionPhrase}, ${effectOnRestores}. ${outcome}`.trimEnd(),
     },
   };
 }
