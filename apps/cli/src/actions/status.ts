@@ -202,7 +202,7 @@ function formatAdviceForTerminal(problem: Problem): string {
   const deletionCommands = formatDeletionCommands(problem, problem.store);
   if (deletionCommands !== undefined) return `${problem.remedy}\n${deletionCommands}`;
   const hint = problem.action && ACTION_HINTS[problem.action];
-  return [problem.remedy, formatRecoveryInstructions(recoveryCommand), ...(hint ? [hint] : [])].join('\n');
+  return [problem.remedy, formatRecoveryInstructions(recoveryCommand), ...(hint ? [`Was the loss intended? ${hint}`] : [])].join('\n');
 }
 
 function toProblemDocument(problem: Problem) {

@@ -100,7 +100,7 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
       'you can recover from a member or from a snapshot, and the command chose neither',
       {
         advice: !isJson
-          ? 'Nothing was changed. Next: follow the steps of the diagnosis, which end with the recommended choice.'
+          ? 'Nothing was changed. Next: follow the steps of the diagnosis in their order.'
           : `Run: ${rankSources(sourceInputs.diagnosis)
               .flatMap((source) =>
                 source === 'snapshot'
@@ -182,8 +182,10 @@ function formatRecoverySourceChoices({
       : []),
     { description: descriptions[source], command: commandBySource[source] },
   ]);
+  const mayRestart = diagnosis.some(({ problem, steps }) => problem === 'lost-quorum' && steps.length > 1);
   return [
     '',
+    ...(mayRestart ? ['Only if the quorum does not return, choose a source:'] : []),
     ...choices.flatMap(({ description, command }, at) => [
       `${at + 1}. ${description}${at === 0 ? ' (recommended)' : ''}`,
       ...(ask === undefined ? [`    ${command}`] : []),
