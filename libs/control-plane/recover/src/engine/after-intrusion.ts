@@ -1,5 +1,6 @@
 /* The advice of a recovery during and after an intrusion. It never leads back to the old hosts or the old store. */
 import { formatNameList, suggestCommand } from '@etcd-kloset/errors';
+import { isHostKind } from '@etcd-kloset/hosts';
 import { type Check } from '../check-result.ts';
 import { type Diagnosis, type Finding, formatSteps } from '../diagnosis/diagnosis.ts';
 import { RecoverError } from '../errors.ts';
@@ -14,16 +15,19 @@ export function isAfterIntrusion(
 }
 
 export function describeIntrusion(
-  { repeatedOptions, storeOptions }: Session,
+  { options, repeatedOptions, storeOptions }: Session,
   alarms: readonly string[],
 ): Finding {
   const { store, storeId, cluster, keyFile, keyCommand, passphraseFile, sshProgram, distribution } =
     repeatedOptions;
   const command = suggestCommand('recover', [], {
-    ssh: 'BLANK_HOSTS',
+    // A distribution without a shell, such as Talos, has no hosts to name.
+    ...((options.distribution === undefined || isHostKind(options.distribution)) && {
+      ssh: 'BLANK_HOSTS',
+      dropOtherMembers: true,
+    }),
     asOf: 'TIME',
     time: 'now',
-    dropOtherMembers: true,
     ...{ store, storeId, cluster, keyFile, keyCommand, passphraseFile, sshProgram, distribution },
   });
   const summary =
