@@ -1,4 +1,4 @@
-import { readSheetCommands } from './support/chart-installation.ts';
+import { readSheetInstallCommand } from './support/chart-installation.ts';
 import { addMinioUser } from './support/minio.ts';
 import { readMarker, writeMarker } from './support/recovery.ts';
 import {
@@ -102,7 +102,7 @@ describe('a cluster of which one host misuses its keys and credentials', () => {
     await Promise.all(controlPlanes.map((host) => host.powerOff()));
     await Promise.all(newHosts.map((host) => host.bootBlank()));
     await desk.sh(`mkdir drawer; mv identity.txt drawer; cp /share/etcd-kloset-*.tar.gz drawer; rm -rf .cache .local
-      cd drawer; ${readSheetCommands(sheet, 1)[0]!}`);
+      cd drawer; ${readSheetInstallCommand(sheet)}; ln -s etcd-kloset-*/ program`);
     expect(sheet).toContain(PAGE);
     const readOnly = `export ${(await addMinioUser(hosts, 'reader', READ_ONLY_POLICY)).join(' ')}\n`;
     expect((await tryOnWorkstation(cluster, inDrawer(readOnly + CHECK!))).stdout).toContain('TAMPERING');

@@ -5,6 +5,7 @@ import {
   callApi,
   installChart,
   readSheetCommands,
+  readSheetInstallCommand,
   readSlackMessages,
   runHelmTest,
   runInTerminal,
@@ -40,7 +41,7 @@ const SIGN_IN = `export ETCD_KLOSET_KEY_FILE=etcd-owner.key ${Object.entries(S3_
 
 /** Leaves the workstation with its SSH key, and with a folder that holds the release archive and the owner key. */
 const FORGET_INSTALLATION = `mkdir drawer; mv etcd-owner.key drawer/identity.txt
-  tar -C /share -c $(cd /share; echo etcd-kloset-*-linux-*) | gzip -1 >drawer/etcd-kloset-release.tar.gz
+  name=$(cd /share; echo etcd-kloset-*-linux-*); tar -C /share -c $name | gzip -1 >drawer/$name.tar.gz
   rm -rf .aws .cache .config .local etcd-* /usr/local/bin/etcd-kloset /etc/kubernetes/admin.conf`;
 
 describe('three kubeadm hosts that the chart backs up', () => {
@@ -179,7 +180,11 @@ describe('three kubeadm hosts that the chart backs up', () => {
     };
     await Promise.all([desk.sh(FORGET_INSTALLATION), ...newHosts.map(setUp)]);
 
-    const commands = [...readSheetCommands(sheet, 1), ...readSheetCommands(sheet, 2)]
+    const commands = [
+      readSheetInstallCommand(sheet),
+      ...readSheetCommands(sheet, 1),
+      ...readSheetCommands(sheet, 2),
+    ]
       .join('\n')
       .replace(/(AWS_\w+)=…/g, (_, name: keyof typeof S3_CREDENTIALS) => `${name}=${S3_CREDENTIALS[name]}`)
       .replace('--ssh cp1,cp2,cp3', '--ssh cp1,cp4,cp5');

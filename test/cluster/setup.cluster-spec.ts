@@ -1,4 +1,4 @@
-import { readSheetCommands } from './support/chart-installation.ts';
+import { readSheetCommands, readSheetInstallCommand } from './support/chart-installation.ts';
 import { type Host } from './support/hosts.ts';
 import { expectOneWorkingCluster, readMarker, writeMarker } from './support/recovery.ts';
 import {
@@ -151,14 +151,18 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
     await desk.sh(`mkdir drawer; mv identity.txt drawer; cp /share/etcd-kloset-*.tar.gz drawer
       rm -rf .cache .local /opt/etcd-kloset`);
 
-    const commands = [...readSheetCommands(sheet, 1), ...readSheetCommands(sheet, 2)].join('\n');
+    const commands = [
+      readSheetInstallCommand(sheet),
+      ...readSheetCommands(sheet, 1),
+      ...readSheetCommands(sheet, 2),
+    ].join('\n');
     expect(await runAsOperator(desk, `cd drawer\n${commands}`)).toMatch(/ok +backups/);
     expect(await readMarker(cluster)).toBe('before the disaster');
     await expectOneWorkingCluster(cluster, controlPlanes);
 
     await runAsOperator(
       desk,
-      `cd drawer; PATH=$PWD/program:$PATH\netcd-kloset setup --ssh cp1,cp2,cp3\n${CHECK!}`,
+      `cd drawer; ${readSheetInstallCommand(sheet)}\netcd-kloset setup --ssh cp1,cp2,cp3\n${CHECK!}`,
     );
   });
 });

@@ -221,6 +221,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     expect(readFile(hosts[2], 'etc/etcd-kloset/backup.env')).toContain(ownLines);
     const sheet = readFileSync(path.join(folder, 'recovery-sheet-prod.txt'), 'utf8');
     expect(sheet).toContain('recover --ssh cp1,cp2,cp3');
+    expect(/etcd-kloset setup .*/.exec(sheet)![0]).not.toMatch(/--keep|--interval|lock=/);
     for (const [name, output] of Object.entries({ plan: stderr, result: stdout, sheet })) {
       expectTranscript('docs/getting-started.md', name, output, {
         [decodeURIComponent(store)]: 's3://etcd-backups/prod?region=eu-central-1',

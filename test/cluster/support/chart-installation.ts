@@ -50,6 +50,11 @@ export async function readSlackMessages({ desk }: TestCluster): Promise<string[]
     .map((line) => listTexts(JSON.parse(line)).join('\n').replaceAll('&amp;', '&'));
 }
 
+/** The command of a recovery sheet that installs the program from a release archive. */
+export function readSheetInstallCommand(sheet: string): string {
+  return /^ +\.tar\.gz +(.*)/m.exec(sheet)![1]!;
+}
+
 /** The commands of a numbered step of a recovery sheet. */
 export function readSheetCommands(sheet: string, step: number): string[] {
   const lines = sheet.split(/^\d\. .*\n/m)[step]!.split('\n');

@@ -7,6 +7,7 @@ import { describeStore, formatRecoverySheet } from '@etcd-kloset/restore';
 import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
 import { listApiServerNames, listMembersNotAmongHosts, type Plan } from './plan.ts';
 import { type Session } from './session.ts';
+import { withObjectLockParameter } from './store-address.ts';
 
 /**
  * Writes the recovery sheet into the current folder, and makes this machine remember the same facts. They name all members, including those that this run leaves out.
@@ -15,7 +16,7 @@ import { type Session } from './session.ts';
  */
 export async function writeRecoverySheet(
   { options, report, rememberCluster }: Session,
-  { hosts, cluster, survey, retention, protection }: Plan,
+  { hosts, cluster, survey, protection }: Plan,
   clusterInStore: Cluster,
 ): Promise<string> {
   const members = hosts.map(({ member }) => member!);
@@ -30,24 +31,24 @@ export async function writeRecoverySheet(
   const etcdMembers = members.filter(({ isApiServerOnly }) => isApiServerOnly !== true);
   const { kind } = etcdMembers[0] ?? members[0]!;
   const unitDistribution = latest && (isKubernetesSnapshot(latest) ? 'kubeadm' : 'etcd');
-  const { interval } = hosts[0]!;
   const { store } = clusterInStore;
   const ssh = [...etcdMembers.map(({ name }) => name), ...listMembersNotAmongHosts(members)].map(
     findDestination,
   );
   const apiServers = listApiServerNames(hosts).map(findDestination);
-  const sheet = formatRecoverySheet(await describeStore(store), cluster!, {
+  const description = await describeStore(store);
+  const sheet = formatRecoverySheet(description, cluster!, {
     hosts: ssh,
     apiServers,
     distribution: kind === 'systemd' ? unitDistribution : kind,
     isEtcdUnderSystemd: kind === 'systemd',
     keyOption: survey.keyOption,
     hostOptions: { member: options.member, sshProgram: options.sshProgram },
-    setupArguments: [
-      ...retention,
-      ...(interval === undefined ? [] : ['--interval', interval]),
-      ...(protection.isDeleteAllowed ? ['--allow-delete'] : []),
-    ],
+    setupOptions: {
+      // The stored policy has the terms of the lock.
+      store: withObjectLockParameter(description.address ?? 'STORE', undefined),
+      allowDelete: protection.isDeleteAllowed || undefined,
+    },
   });
   const name = `recovery-sheet-${cluster!.toLowerCase().replace(/[^a-z0-9._-]+/g, '-')}`;
   const file = path.resolve(`${name.slice(0, 63)}.txt`);

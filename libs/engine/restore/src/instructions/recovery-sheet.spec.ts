@@ -1,22 +1,52 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { formatRecoverySheet, type SheetFacts } from './recovery-sheet.ts';
 
 const format = (facts: SheetFacts): string =>
   formatRecoverySheet({ id: 'abc', kind: 's3', address: 's3://backups', hasIdentity: true }, 'prod', facts);
 
 describe('the recovery sheet', () => {
-  it("names the installation's hosts, key file, member and retention", () => {
+  it("names the installation's hosts, key file, member and consent to delete", () => {
     const sheet = format({
       hosts: ['admin@etcd1'],
       apiServers: ['cp1'],
       keyOption: { keyFile: 'owner.key' },
       hostOptions: { member: 'etcd.service' },
-      setupArguments: ['--keep-daily', '365'],
+      setupOptions: { allowDelete: true },
     });
     expect(sheet).toMatch(
       /recover --ssh admin@etcd1 --api-servers cp1 --member etcd.service .* --key-file owner.key\n/,
     );
-    expect(sheet).toMatch(/setup --ssh cp1,admin@etcd1 .* --keep-daily 365\n/);
+    expect(sheet).toMatch(/setup --ssh cp1,admin@etcd1 .* --key-file owner.key --allow-delete\n/);
     expect(sheet).toMatch(/recover --rehearse --ssh SPARE .* --key-file owner.key$/);
+  });
+
+  it("expects the hosts' archive beside the owner key, wherever it was during the installation", () => {
+    const archive = 'etcd-kloset-0.5.0-linux-arm64.tar.gz';
+    const sheet = format({ hostOptions: { sshProgram: `/home/ann/Downloads/${archive}` }, setupOptions: {} });
+    expect(sheet).toContain(`the hosts' release archive ${archive} into a folder`);
+    expect(new Set(sheet.match(/(?<=--ssh-program )\S+/g))).toEqual(new Set([archive]));
+  });
+
+  it.each(['linux-arm64', 'linux-x64'])('installs the archive that runs on a workstation with %s', (own) => {
+    const cwd = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-sheet-'));
+    try {
+      for (const platform of ['linux-arm64', 'linux-x64']) {
+        const name = `etcd-kloset-0.5.0-${platform}`;
+        mkdirSync(path.join(cwd, name));
+        const script = `#!/bin/sh\n${platform === own ? `echo ${platform}` : 'exit 126'}\n`;
+        writeFileSync(path.join(cwd, name, 'etcd-kloset'), script, { mode: 0o755 });
+        execFileSync('tar', ['-czf', `${name}.tar.gz`, name], { cwd });
+        rmSync(path.join(cwd, name), { recursive: true });
+      }
+      const install = /^ +\.tar\.gz +(.*)/m.exec(format({}))![1]!;
+      const output = execFileSync('sh', ['-c', `${install}\netcd-kloset`], { cwd, encoding: 'utf8' });
+      expect(output).toBe(`${own}\n${own}\n`);
+    } finally {
+      rmSync(cwd, { recursive: true });
+    }
   });
 
   it('mentions Kubernetes only to its users', () => {

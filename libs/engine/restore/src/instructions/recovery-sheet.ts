@@ -1,4 +1,5 @@
-import { type CommandOptions, formatFields, formatShellCommand, suggestCommand } from '@etcd-kloset/errors';
+import path from 'node:path';
+import { type CommandOptions, formatFields, suggestCommand } from '@etcd-kloset/errors';
 import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { listStoreAccessSetupCommands, type StoreDescription } from './command-arguments.ts';
 import { getDistribution, type RecoveredDistribution } from './detect-distribution.ts';
@@ -14,9 +15,21 @@ export interface SheetFacts {
   /** The name of the owner key's file. */
   readonly keyOption?: { readonly keyFile: string } | { readonly passphraseFile: string } | undefined;
   readonly hostOptions?: Pick<CommandOptions['recover'], 'member' | 'sshProgram'>;
-  /** The arguments with which `setup` repeats the installation. Undefined unless `setup` made it. */
-  readonly setupArguments?: readonly string[];
+  /**
+   * The options with which `setup` repeats the installation. Undefined unless `setup` made it. A setting of the stored
+   * policy does not belong here, because an old sheet would revert later changes.
+   */
+  readonly setupOptions?: Pick<CommandOptions['setup'], 'store' | 'allowDelete'>;
 }
+
+/** The folder can have the archives of several platforms, so the first command uses one whose program starts. */
+const INSTALL_COMMANDS = {
+  '.tar.gz':
+    'for f in etcd-kloset-*.tar.gz; do d="$PWD/${f%.tar.gz}"; tar -xzf "$f" && "$d/etcd-kloset" --version 2>/dev/null && PATH="$d:$PATH"; done',
+  '.tgz': 'npm install -g ./etcd-kloset-*.tgz',
+  '.deb': 'sudo apt install ./etcd-kloset_*_"$(dpkg --print-architecture)".deb',
+  '.rpm': 'sudo dnf install ./etcd-kloset-*."$(uname -m)".rpm',
+};
 
 /** Formats the page that an operator keeps outside the cluster. It has everything that a recovery needs except the secrets. */
 export function formatRecoverySheet(
@@ -25,7 +38,10 @@ export function formatRecoverySheet(
   facts: SheetFacts = {},
 ): string {
   const { address = 'STORE', id, kind, ownerKeys = [] } = store;
-  const { hosts = [], apiServers = [], distribution, hostOptions, setupArguments } = facts;
+  const { hosts = [], apiServers = [], distribution, setupOptions } = facts;
+  // The recovery can run on another workstation, where the archive is in the folder of the owner key.
+  const sshProgram = facts.hostOptions?.sshProgram && path.basename(String(facts.hostOptions.sshProgram));
+  const hostOptions = { member: facts.hostOptions?.member, sshProgram };
   const keyOption =
     facts.keyOption ?? (store.hasIdentity ? { keyFile: 'identity.txt' } : { passphraseFile: 'passphrase' });
   const hasIdentity = 'keyFile' in keyOption;
@@ -50,7 +66,7 @@ export function formatRecoverySheet(
   const indent = (commands: readonly string[]): string[] => commands.map((command) => `     ${command}`);
   return [
     `Recovery sheet for the cluster ${cluster}`,
-    'Keep this page with the owner key and the release archive, outside the cluster. It contains no secret.',
+    'Keep this page outside the cluster, with the owner key and the file that you installed the program from. It contains no secret.',
     '',
     formatFields([
       ['store', address],
@@ -64,12 +80,11 @@ export function formatRecoverySheet(
       ['hosts', detection && '`ssh HOST` must work, as root or as a user with passwordless sudo'],
     ]),
     '',
-    `1. On your workstation, put the release archive and the owner key, as ${Object.values(keyOption).join()}, into a folder. Run there:`,
-    ...indent([
-      'mkdir -p program && tar -xzf etcd-kloset-*.tar.gz -C program --strip-components=1 && export PATH="$PWD/program:$PATH"',
-      ...listStoreAccessSetupCommands(store),
-      suggestCommand('snapshots', [], storeAccessOptions),
-    ]),
+    'If your workstation lacks the program, install it with the line for your file:',
+    formatFields(Object.entries(INSTALL_COMMANDS)),
+    '',
+    `1. On your workstation, put the owner key, as ${Object.values(keyOption).join()}, ${sshProgram === undefined ? '' : `and the hosts' release archive ${sshProgram} `}into a folder. Run there:`,
+    ...indent([...listStoreAccessSetupCommands(store), suggestCommand('snapshots', [], storeAccessOptions)]),
     '   - If you suspect an intruder, follow "After an intrusion" in the manual (docs/after-an-intrusion.md).',
     ...(STORAGE_BACKENDS[kind].isBucket
       ? [
@@ -87,12 +102,17 @@ export function formatRecoverySheet(
           ...indent([suggestCommand('recover', [], { ...targetOptions, undo: true })]),
         ]
       : ['3. Run the printed commands in their order.']),
-    ...(setupArguments === undefined
+    ...(setupOptions === undefined
       ? []
       : [
           '4. If you have replaced hosts, protect the new ones. Add your --heartbeat, --notify and --host-credentials again:',
           ...indent([
-            `${suggestCommand('setup', [], { ssh: [...apiServers, ...hosts].join(','), ...hostOptions, ...storeAccessOptions })} ${formatShellCommand(setupArguments)}`,
+            suggestCommand('setup', [], {
+              ssh: [...apiServers, ...hosts].join(','),
+              ...hostOptions,
+              ...storeAccessOptions,
+              ...setupOptions,
+            }),
           ]),
         ]),
     '',
@@ -107,7 +127,7 @@ export function formatRecoverySheet(
         ? suggestCommand('recover', [], {
             rehearse: true,
             ssh: 'SPARE',
-            sshProgram: hostOptions?.sshProgram,
+            sshProgram,
             ...storeAccessOptions,
           })
         : suggestCommand('drill', [], { store: address, storeId: id, cluster, ...keyOption }),
@@ -119,14 +139,19 @@ function listRecoveryHints({
   distribution,
   apiServers = [],
   isEtcdUnderSystemd = false,
-  setupArguments,
+  hostOptions,
+  setupOptions,
 }: SheetFacts): string[] {
   const { title, detection, ownRestore } = getDistribution(distribution ?? 'kubeadm');
   const hints = [
-    `${setupArguments === undefined ? 'With continuous backup, add' : 'Add'} --time now to include the writes after the newest snapshot.`,
+    `${setupOptions === undefined ? 'With continuous backup, add' : 'Add'} --time now to include the writes after the newest snapshot.`,
     'To return to an earlier state, add --time TIME.',
   ];
   if (detection === undefined) return hints;
+  if (hostOptions?.sshProgram === undefined)
+    hints.push(
+      "If the hosts have another platform than your workstation, add --ssh-program with the hosts' release archive.",
+    );
   if (ownRestore !== undefined)
     return [
       ...hints,
