@@ -62,8 +62,8 @@ kubeadm:
   # The cluster's name in the store.
   name: kubernetes
   certificateFolder: /etc/kubernetes/pki/etcd
-  # The node's folders with the files that a new control-plane host needs. Add the folder of any other file that the API
-  # server reads, such as its EncryptionConfiguration. With [], only etcd is backed up.
+  # The node's folders with the files that a new control-plane host needs. Add any other folder of configuration that a
+  # static pod mounts, such as that of the EncryptionConfiguration. With [], only etcd is backed up.
   hostFolders: [/etc/kubernetes, /var/lib/kubelet]
   # Becomes an entry of config.clusters, and accepts the same settings.
   cluster:

@@ -77,6 +77,17 @@ export function listControlPlaneManifestPaths(manifests: readonly Manifest[]): s
     .map(({ file }) => file);
 }
 
+/** Whether a pod runs etcd or a component of Kubernetes that uses it. */
+export function isControlPlanePod(pod: Pod): boolean {
+  return runsEtcd(pod) || pod.containers.some(({ name }) => USES_ETCD.test(name));
+}
+
+export function runsEtcd({ containers }: Pod): boolean {
+  return containers.some(
+    (container) => findEtcdCommand(resolveCommandLine(container, 'etcd'), container.variables) !== undefined,
+  );
+}
+
 function detectHostKind(pod: Pod): HostKind {
   return (
     HOST_KINDS.find((kind) => {

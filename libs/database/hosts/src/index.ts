@@ -3,7 +3,7 @@
  * here changes a host.
  */
 
-export { parseApiServerSettings } from './kube-apiserver-settings.ts';
+export { findApiServerCommand, parseApiServerSettings } from './kube-apiserver-settings.ts';
 export {
   listUnreadableLines,
   parseEnvironmentFile,
@@ -23,7 +23,6 @@ export {
 export { HostError } from './errors.ts';
 export { findEtcdContainer } from './etcd-container.ts';
 export { type EtcdTool, findTools, readInstalledVersion } from './etcd-tools.ts';
-export { findCommand, parseGoFlags } from './find-etcd-command.ts';
 export { findApiServer, detectEtcdMember, listOtherEtcdMembers } from './detect-etcd-member.ts';
 export { type HostFiles, resolveHostPath, existsOnHost, listHostFolder, readHostText } from './host-files.ts';
 export { type HostMember, type HostTls } from './host-member.ts';
@@ -49,7 +48,9 @@ export { type Distribution, type OwnRestore } from './distributions/descriptor.t
 export { findReachableAddress, type Handover, type HandoverStep } from './distributions/handover.ts';
 export { type PresetPaths } from './distributions/preset-paths.ts';
 export { hasUnresolvedExpansion } from './shell-commands.ts';
-export { parsePods, resolveCommandLine } from './static-pods.ts';
+export { parsePods, type Pod, readManifest } from './static-pods.ts';
+export { isControlPlanePod } from './etcd-pods.ts';
+export { classifyMounts, HELD_MANIFESTS_FOLDER, isAtOrBelow, isLogOrSystemPath } from './pod-mounts.ts';
 export { parseYaml } from './yaml.ts';
 export { type ControlPlanePods, findControlPlanePods } from './control-plane-pods.ts';
 export { getCaKeyFile } from './distributions/etcd-unit.ts';

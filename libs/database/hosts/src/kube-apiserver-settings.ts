@@ -2,8 +2,8 @@ import { runAndCollectHostError, type HostError } from './errors.ts';
 import { type HostFiles, readHostText } from './host-files.ts';
 import { type HostMember, type HostTls, tlsFilesIfComplete } from './host-member.ts';
 import { hasUnresolvedExpansion } from './shell-commands.ts';
-import { parseGoFlags, findCommand } from './find-etcd-command.ts';
-import { type Manifest, resolveCommandLine } from './static-pods.ts';
+import { parseGoFlags, findCommand, type StartedCommand } from './find-etcd-command.ts';
+import { type Container, type Manifest, type Pod, resolveCommandLine } from './static-pods.ts';
 import { getField, asList, parseYaml, asString } from './yaml.ts';
 
 /** The etcd-related settings of an API server on this host. */
@@ -28,21 +28,26 @@ export async function findApiServerPod(
   manifests: readonly Manifest[],
   problems: HostError[],
 ): Promise<ApiServer | undefined> {
-  for (const container of manifests.flatMap(({ pods }) => pods.flatMap((pod) => pod.containers))) {
-    const foundCommand = findCommand(
+  const found = findApiServerCommand(manifests.flatMap(({ pods }) => pods));
+  if (found === undefined) return undefined;
+  const { container, flags } = found;
+  const openshiftConfigFlags = await runAndCollectHostError(problems, () =>
+    readOpenshiftOptions(files, flags, container.toHostPath),
+  );
+  return parseApiServerSettings([...flags, ...(openshiftConfigFlags ?? [])], container.toHostPath);
+}
+
+/** Finds the container that starts the API server, and its command line. */
+export function findApiServerCommand(
+  pods: readonly Pod[],
+): { container: Container; command: StartedCommand; flags: Options } | undefined {
+  for (const container of pods.flatMap(({ containers }) => containers)) {
+    const command = findCommand(
       /^kube-apiserver$/,
       resolveCommandLine(container, 'kube-apiserver'),
       container.variables,
     );
-    if (foundCommand === undefined) continue;
-    const commandLineFlags = [...parseGoFlags(foundCommand.args)];
-    const openshiftConfigFlags = await runAndCollectHostError(problems, () =>
-      readOpenshiftOptions(files, commandLineFlags, container.toHostPath),
-    );
-    return parseApiServerSettings(
-      [...commandLineFlags, ...(openshiftConfigFlags ?? [])],
-      container.toHostPath,
-    );
+    if (command !== undefined) return { container, command, flags: [...parseGoFlags(command.args)] };
   }
   return undefined;
 }
@@ -80,7 +85,7 @@ export function parseApiServerSettings(options: Options, toHostPath: OnHost): Ap
 
 /**
  * Matches flags that name an input file, such as `encryption-provider-config`. Flags for log files end in
- * `path`.
+ * `path`. A backup fails without such a file, wherever it is.
  */
 const FILE_FLAG = /(config|file|certificate|key)$/;
 

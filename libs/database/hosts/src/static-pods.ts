@@ -22,6 +22,8 @@ export interface Pod {
   readonly name: string;
   readonly namespace: string;
   readonly containers: readonly Container[];
+  /** The host paths that its containers and init containers mount. */
+  readonly mounts: readonly { readonly hostPath: string; readonly isReadOnly: boolean }[];
 }
 
 export interface Manifest {
@@ -89,6 +91,11 @@ export function parsePods(documents: readonly unknown[]): Pod[] {
         name: asString(getField(document, 'metadata', 'name')) ?? '',
         namespace: asString(getField(document, 'metadata', 'namespace')) ?? '',
         containers: containers.map((container) => parseContainer(document, container)),
+        mounts: [...containers, ...asList(getField(document, 'spec', 'initContainers'))]
+          .flatMap((container) => parseMounts(document, container))
+          .flatMap(({ outside, isReadOnly }) =>
+            outside === undefined ? [] : { hostPath: path.posix.resolve('/', outside), isReadOnly },
+          ),
       },
     ];
   });
@@ -137,9 +144,12 @@ function expandVariables(text: string, variables: Variables): string {
   );
 }
 
-function createMountResolver(pod: unknown, container: unknown): (path: string) => string | undefined {
+function parseMounts(
+  pod: unknown,
+  container: unknown,
+): { inside: string; outside: string | undefined; isReadOnly: boolean }[] {
   const volumes = asList(getField(pod, 'spec', 'volumes'));
-  const mounts = asList(getField(container, 'volumeMounts')).map((mount) => {
+  return asList(getField(container, 'volumeMounts')).map((mount) => {
     const volume = volumes.find((each) => getField(each, 'name') === getField(mount, 'name'));
     const hostPath = asString(getField(volume, 'hostPath', 'path'));
     const subPath = asString(getField(mount, 'subPath'));
@@ -149,8 +159,13 @@ function createMountResolver(pod: unknown, container: unknown): (path: string) =
         hostPath === undefined
           ? undefined
           : trimTrailingSlashes(hostPath) + (subPath === undefined ? '' : `/${subPath}`),
+      isReadOnly: getField(mount, 'readOnly') === true,
     };
   });
+}
+
+function createMountResolver(pod: unknown, container: unknown): (path: string) => string | undefined {
+  const mounts = parseMounts(pod, container);
   // The innermost mount takes precedence.
   mounts.sort((a, b) => b.inside.length - a.inside.length);
   return (path) => {

@@ -1,4 +1,5 @@
 export {
+  isRestorable,
   selectSharedHostFiles,
   compareAttachmentsWithHost,
   restoreHostFiles,

@@ -22,6 +22,7 @@ export {
   badAttachmentError,
   MAX_ATTACHED_BYTES,
   suspiciousAttachmentWarning,
+  containsAgeIdentity,
   requireNoAgeIdentity,
   requireNotDataDirOrStore,
   requireWithinSizeLimit,

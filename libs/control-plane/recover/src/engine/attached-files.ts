@@ -10,17 +10,23 @@ import {
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { type AttachedFile, readAttachments, selectSharedHostFiles } from '@etcd-kloset/restore';
+import { type AttachedFile, readAttachments } from '@etcd-kloset/restore';
 import { describeLaterCopy } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
 import { type AttachedLayout, detectAttachedLayout } from '../host/attached-layout.ts';
+import { type HostIdentity } from '../host/identity-files.ts';
 import { type Journal } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { parsePeerAddress } from '../host/probe-peer-ports.ts';
-import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
-import { type HostIdentity, type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
+import { selectAttachmentsForHost, selectFilesForOtherHosts } from '../host/restore-attachments.ts';
+import { type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
 import { listEtcdCaKeys } from './blank-host-requirements.ts';
-import { listReplacementFiles, type Membership, planReplacement } from './blank-hosts.ts';
+import {
+  listReplacementFiles,
+  listReplacementRemarks,
+  type Membership,
+  planReplacement,
+} from './blank-hosts.ts';
 import { type Host, noMemberError } from './hosts.ts';
 import { type Session } from './session.ts';
 
@@ -190,9 +196,12 @@ export class AttachedFiles {
   ): Promise<FileComparison> {
     const { host: member, replacedFiles = [] } = journal;
     if (journal.newHost !== undefined) {
-      const { newHost } = journal;
-      return compareSet(host, await this.readMemberFiles(), (set) =>
-        listReplacementFiles(set, newHost, journal).filter(({ name }) => !replacedFiles.includes(`/${name}`)),
+      return compareWithBlankHost(
+        host,
+        await this.readMemberFiles(),
+        journal.newHost,
+        journal,
+        replacedFiles,
       );
     }
     if (this.#snapshot === undefined || listHostFileParts(this.#snapshot.summary).length === 0)
@@ -224,11 +233,10 @@ export class AttachedFiles {
     newHost: NewHostSetup | undefined,
     membership: Membership,
   ): Promise<FileComparison> {
-    return compareSet(host, await this.readHostFiles('newest'), (set) =>
-      newHost === undefined
-        ? selectSharedHostFiles(set.files)
-        : listReplacementFiles(set, newHost, membership),
-    );
+    const hostFileSet = await this.readHostFiles('newest');
+    return newHost === undefined
+      ? compareSet(host, hostFileSet, (set) => selectFilesForOtherHosts(set.files))
+      : compareWithBlankHost(host, hostFileSet, newHost, membership, []);
   }
 
   #readPart(part: HostFilePart): Promise<HostFileSet | undefined> {
@@ -253,6 +261,20 @@ export class AttachedFiles {
 }
 
 const NO_FILES: FileComparison = { missing: [], lines: [] };
+
+async function compareWithBlankHost(
+  host: Pick<Host, 'name' | 'operations'>,
+  hostFileSet: HostFileSet | undefined,
+  newHost: NewHostSetup,
+  membership: Membership,
+  replacedFiles: readonly string[],
+): Promise<FileComparison> {
+  if (hostFileSet === undefined) return NO_FILES;
+  const { missing, lines } = await compareSet(host, hostFileSet, (set) =>
+    listReplacementFiles(set, newHost, membership).filter(({ name }) => !replacedFiles.includes(`/${name}`)),
+  );
+  return { missing, lines: [...lines, ...listReplacementRemarks(host.name, hostFileSet, newHost)] };
+}
 
 async function compareSet(
   host: Pick<Host, 'name' | 'operations'>,
@@ -280,6 +302,7 @@ export async function compareAttachedFilesWithHost(
   const differingFileNames = files
     .filter(({ name, bytes }) => ![undefined, hash('sha256', bytes)].includes(comparison.sha256s[name]))
     .map(({ name }) => name);
+  const hasFile = await Promise.all(comparison.elsewhere.map((name) => operations.hasFile(`/${name}`)));
   const describeFiles = (text: string, names: readonly string[], suffix = ''): string[] =>
     names.length === 0 ? [] : [`${text}: ${names.map((name) => `/${name}`).join(', ')}${suffix}`];
   return {
@@ -292,7 +315,7 @@ export async function compareAttachedFilesWithHost(
       ),
       ...describeFiles(
         'Not restored, because they are outside the folders of every preset',
-        comparison.elsewhere,
+        comparison.elsewhere.filter((_, index) => !hasFile[index]),
         `. \`restore ${snapshotId} --attachments DIR\` writes them into a folder.`,
       ),
     ],

@@ -5,8 +5,8 @@ import { getCaKeyFile, type HostTls, isPresetLocation } from '@etcd-kloset/hosts
 import { type AttachedFile } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 import { type AttachedLayout, CONFIGURATION_FILES } from '../host/attached-layout.ts';
+import { type HostIdentity } from '../host/identity-files.ts';
 import { type EtcdUnitSetup, type MemberCertificate } from '../host/set-up-etcd-unit.ts';
-import { type HostIdentity } from '../host/set-up-new-kubeadm-host.ts';
 import { type Host } from './hosts.ts';
 
 /** Lists the keys that sign the certificates of the lost host's member, as attachment names. */

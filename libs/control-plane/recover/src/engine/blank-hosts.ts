@@ -3,13 +3,14 @@ import { suggestCommand } from '@etcd-kloset/errors';
 import { type AttachedFile } from '@etcd-kloset/restore';
 import { replaceEtcdServers } from '../host/api-server-host.ts';
 import { type AttachedLayout, detectAttachedLayout } from '../host/attached-layout.ts';
+import { describeMissingMounts, listOtherPods } from '../host/attached-pods.ts';
+import { type HostIdentity, listIdentityFiles } from '../host/identity-files.ts';
 import { type Journal } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { parsePeerAddress } from '../host/probe-peer-ports.ts';
 import { PACKAGED_UNIT, selectAttachmentsForHost } from '../host/restore-attachments.ts';
 import {
   adaptFilesToNewHost,
-  type HostIdentity,
   KUBESPRAY_CERTIFICATES,
   type NewHostSetup,
 } from '../host/set-up-new-kubeadm-host.ts';
@@ -43,12 +44,16 @@ export async function planReplacement(
     group: (await host.operations.readText('/etc/group')) ?? '',
   });
   const etcdUnit = await checkBlankHost(host, setup, files, layout);
+  const otherManifests = listOtherPods(lostHost.files).map(
+    ({ manifest }) => `/etc/kubernetes/manifests/${manifest}`,
+  );
   return {
     member: layout.member,
     newHost: {
       ...setup,
       ...(controlPlane === undefined && { hasControlPlane: false }),
       ...(member?.kind !== 'kubeadm' && { hasEtcdPod: false, etcdUnit }),
+      ...(controlPlane !== undefined && otherManifests.length > 0 && { otherManifests }),
       ...(isKubespray && { certificatesDir: KUBESPRAY_CERTIFICATES }),
     },
   };
@@ -66,13 +71,51 @@ export function listReplacementFiles(
   const etcdServers = findNewEtcdServers(lostHost.controlPlane?.apiServer.etcdServers ?? [], membership);
   const hasPackage = newHost.etcdUnit?.packageFiles !== undefined;
   const files = lostHost.files.filter(({ name }) => !(hasPackage && PACKAGED_UNIT.test(name)));
+  const identityFiles = listWithheldFiles(lostHost);
   return adapt({ ...lostHost, files }, newHost)
     .files.filter(({ name }) => !issuedFiles.includes(`/${name}`) && !isBehindLink(name))
+    .filter(({ name }) => !identityFiles.includes(name))
     .map((file) =>
       etcdServers !== undefined && file.name.includes('manifests/')
         ? { ...file, bytes: replaceEtcdServers(file.bytes, etcdServers) }
         : file,
     );
+}
+
+/** Lists the files with the lost host's identity that a blank host neither gets nor issues again. */
+function listWithheldFiles(lostHost: LostHost): string[] {
+  const { member, controlPlane, unitCertificates } = lostHost;
+  const identity = getIdentity(lostHost);
+  const usedFiles = [
+    ...(controlPlane?.apiServer.reads ?? []),
+    ...[...unitCertificates, member?.tls].flatMap((tls) => [tls?.caFile, tls?.certFile, tls?.keyFile]),
+  ];
+  const keptFiles = new Set(adapt(lostHost, identity).files.map(({ name }) => name));
+  return listIdentityFiles(selectAttachmentsForHost(lostHost.files, undefined), identity).filter(
+    (name) => keptFiles.has(name) && !usedFiles.includes(`/${name}`),
+  );
+}
+
+/** Returns what a plan says about the files of a blank host, besides their number. */
+export function listReplacementRemarks(
+  hostName: string,
+  lostHost: LostHost,
+  { otherManifests }: NewHostSetup,
+): string[] {
+  const withheldFiles = listWithheldFiles(lostHost).map((name) => `/${name}`);
+  return [
+    ...(withheldFiles.length === 0
+      ? []
+      : [
+          `${hostName} does not get these files, which can identify the old host: ${withheldFiles.join(', ')}`,
+        ]),
+    ...(otherManifests === undefined
+      ? []
+      : [
+          `${hostName} also starts ${otherManifests.join(', ')}. Their configuration gets its address in place of ${getIdentity(lostHost).address}, and still names any other old host.`,
+        ]),
+    ...describeMissingMounts(lostHost.files).map((problem) => `Warning: ${problem}`),
+  ];
 }
 
 /**

@@ -20,7 +20,7 @@ import { type RecoverableMember } from '../host/member-folders.ts';
 import { isSameMember } from '../host/members.ts';
 import { estimateRestoredDatabaseBytes } from '../host/preconditions.ts';
 import { listOwnAddresses, parsePeerAddress } from '../host/probe-peer-ports.ts';
-import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
+import { selectFilesForSameIdentity } from '../host/restore-attachments.ts';
 import { type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type AttachedFiles, compareAttachedFilesWithHost } from './attached-files.ts';
@@ -103,7 +103,7 @@ export async function setUpReplacementHost(
   const { id, time } = hostFileSet.summary;
   const { missing: missingFiles, lines: fileComparisonLines } = await compareAttachedFilesWithHost(
     host,
-    selectAttachmentsForHost(hostFileSet.files, undefined),
+    selectFilesForSameIdentity(hostFileSet.files, host.role === 'blank'),
     id,
   );
   if (missingFiles.length === 0) throw noEtcdError(host);

@@ -24,11 +24,11 @@ interface Candidate {
 
 /**
  * Finds a program for every host that restores snapshots of this etcd version. `--etcdutl` comes first, then the host's
- * own, then that of another host, then the one on this machine's PATH. A host's own program of another minor version is
+ * own or that of etcd's image, then that of another host, then the one on this machine's PATH. A host's own program of another minor version is
  * the last resort.
  *
  * @param requireCompatible throws if a program cannot restore the snapshot
- * @returns for each host, the function that installs its programs. Nothing is uploaded before that is called.
+ * @returns for each host, the function that installs its programs. Nothing is pulled or uploaded before that is called.
  * @throws RecoverError `recover.no-tool`
  */
 export async function planRestoreToolInstallation(
@@ -38,20 +38,16 @@ export async function planRestoreToolInstallation(
   requireCompatible: (tool: RestoreTool) => void = () => undefined,
 ): Promise<(() => Promise<ChosenTools>)[]> {
   const { options, isLocal, signal } = session;
-  const hosts = await runOnAll(session, targets, async (target) => {
-    const {
-      restore: restoreToolPath,
-      etcd: etcdPath,
-      inImage: toolInImage,
-    } = await target.operations.findTools({ member: target.member, version });
-    const mayUseHostTool = restoreToolPath !== undefined && options.etcdutl === undefined;
+  const inspect = async (target: Target) => {
+    const { restore, ...found } = await target.operations.findTools({ member: target.member, version });
+    const mayUseHostTool = restore !== undefined && options.etcdutl === undefined;
     return {
       ...target,
-      etcd: etcdPath,
-      inImage: toolInImage,
-      tool: mayUseHostTool ? await target.operations.identifyTool(restoreToolPath) : undefined,
+      ...found,
+      tool: mayUseHostTool ? await target.operations.identifyTool(restore) : undefined,
     };
-  });
+  };
+  const hosts = await runOnAll(session, targets, inspect);
   const matchesVersion = (tool: RestoreTool | undefined): boolean => isSameMinor(tool?.version, version);
   const hostWithMatchingTool = hosts.find(({ tool }) => matchesVersion(tool));
   const etcdutlOptionPath = options.etcdutl && (await requireLocalProgram(options.etcdutl));
@@ -91,15 +87,24 @@ export async function planRestoreToolInstallation(
       ? [toLocalCandidate(toolOnLocalPath.path, toolOnLocalPath), ...hostToolCandidates]
       : hostToolCandidates;
   };
-  const hostsWithoutTool = hosts.filter((host) => listCandidates(host).length === 0);
+  const hostsWithoutTool = hosts.filter(
+    (host) => host.imageToPull === undefined && listCandidates(host).length === 0,
+  );
   if (hostsWithoutTool.length > 0) throw noToolError(session, hostsWithoutTool, version);
-  return hosts.map((host) => {
-    const candidates = listCandidates(host);
-    if (candidates[0]!.tool !== undefined) requireCompatible(candidates[0]!.tool);
+  return hosts.map((plannedHost) => {
+    const { name, operations, imageToPull } = plannedHost;
+    const plannedTool = imageToPull === undefined ? listCandidates(plannedHost)[0]!.tool : undefined;
+    if (plannedTool !== undefined) requireCompatible(plannedTool);
     return async () => {
+      // On a blank host the backup names the image, so its programs run only after the plan is confirmed.
+      const problem = imageToPull && (await operations.pullImage(imageToPull));
+      if (problem !== undefined) session.report.warn(`${name} cannot pull ${imageToPull!}: ${problem}`);
+      const host = imageToPull === undefined ? plannedHost : await inspect(plannedHost);
+      const candidates = listCandidates(host);
+      if (candidates.length === 0) throw noToolError(session, [host], version);
       const tool = await installFirstWorkingTool(session, host, candidates);
       requireCompatible(tool);
-      return { restore: tool.path, etcd: host.etcd && (await host.operations.keepTool(host.etcd)) };
+      return { restore: tool.path, etcd: host.etcd && (await operations.keepTool(host.etcd)) };
     };
   });
 }

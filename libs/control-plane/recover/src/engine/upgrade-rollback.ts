@@ -17,6 +17,7 @@ import { parsePeerAddress } from '../host/probe-peer-ports.ts';
 import { KUBELET_CONFIG } from '../host/replace-files.ts';
 import { adaptFilesToNewHost } from '../host/set-up-new-kubeadm-host.ts';
 import { type AttachedFiles, type HostFileSet } from './attached-files.ts';
+import { isManifestCopy } from '../host/attached-pods.ts';
 import { listReplacementFiles } from './blank-hosts.ts';
 import { type MemberHost } from './inspect-members.ts';
 import { type Session } from './session.ts';
@@ -170,7 +171,9 @@ export async function readReplacementFileContents(
 }
 
 function selectManifestsAndKubeletConfig(files: readonly AttachedFile[]): AttachedFile[] {
-  return files.filter(({ name }) => MANIFEST.test(name) || name === KUBELET_CONFIG);
+  return files.filter(
+    ({ name }) => (MANIFEST.test(name) && !isManifestCopy(name)) || name === KUBELET_CONFIG,
+  );
 }
 
 /** Returns why the backup's manifests cannot be restored, if they cannot. */

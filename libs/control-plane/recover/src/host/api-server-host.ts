@@ -6,6 +6,7 @@ import {
   CONFIG_FOLDER,
   type ControlPlanePods,
   findControlPlanePods,
+  HELD_MANIFESTS_FOLDER,
   readOptionalFile,
   updateEnvironmentFile,
 } from '@etcd-kloset/hosts';
@@ -14,7 +15,6 @@ import { type HostContext } from '../host-context.ts';
 import { STATE_FOLDER } from '../host-folders.ts';
 import {
   getDisabledManifestPath,
-  HELD_MANIFESTS_FOLDER,
   restartKubelet,
   startControlPlanePods,
   stopEtcdAndControlPlane,
@@ -28,6 +28,7 @@ import {
   issueHostCertificates,
   type NewHostSetup,
   removeIssuedFiles,
+  startOtherPods,
 } from './set-up-new-kubeadm-host.ts';
 import { waitForApiServer } from './wait-for-api-server.ts';
 
@@ -77,6 +78,7 @@ export function createApiServerOperations(context: HostContext) {
       if (pods !== undefined) await stopEtcdAndControlPlane({ ...context, member: pods });
     },
     async startApiServer({ newHost, etcdServers }: ApiServerState): Promise<void> {
+      await startOtherPods(context, newHost);
       await startPods(etcdServers?.after, async () => {
         if (runsOnHostItself(hostFileSystem)) await waitForApiServer(createHostProbes(context), context);
       });

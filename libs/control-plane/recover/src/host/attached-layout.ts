@@ -6,12 +6,12 @@ import {
   detectEtcdMember,
   findControlPlanePods,
   findEtcdServices,
+  HELD_MANIFESTS_FOLDER,
   type HostFiles,
   type HostTls,
   isPresetLocation,
 } from '@etcd-kloset/hosts';
 import { type AttachedFile, removeTree } from '@etcd-kloset/restore';
-import { HELD_MANIFESTS_FOLDER } from './host-control.ts';
 import { type RecoverableMember } from './member-folders.ts';
 
 /** What a host would run with a set of attached files. */

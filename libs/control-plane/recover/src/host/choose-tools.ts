@@ -1,12 +1,13 @@
-import { access, constants, copyFile, mkdir, mkdtemp, rm, rmdir, statfs, writeFile } from 'node:fs/promises';
+import { access, constants, copyFile, mkdir, mkdtemp, rm, statfs, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { formatBytes } from '@etcd-kloset/errors';
 import { type EtcdTool, detectEtcdMember, findTools, HostError, type HostFiles } from '@etcd-kloset/hosts';
 import { RecoverError } from '../errors.ts';
 import { PROGRAM_FOLDERS, RESERVED_BYTES } from '../host-folders.ts';
+import { hasImage, withMountedImage } from './containerd.ts';
 import { type RecoverableMember } from './member-folders.ts';
-import { runsOnHostItself, runOnHost } from './run-on-host.ts';
+import { runsOnHostItself } from './run-on-host.ts';
 
 /**
  * Finds the best program on this host for restoring a snapshot: one of the snapshot's minor version, or else
@@ -49,6 +50,8 @@ interface HostTools {
   readonly etcd: string | undefined;
   /** A program found in a container image on the host. It is only suggested to the operator, never run. */
   readonly inImage: EtcdTool | undefined;
+  /** The image that etcd's manifest names, if the host needs its programs and containerd does not have it yet. */
+  readonly imageToPull: string | undefined;
 }
 
 type ToolMember = Pick<RecoverableMember, 'dataDir' | 'version' | 'image'>;
@@ -72,35 +75,38 @@ export async function findHostTools(
   const isCompatible =
     isSameMinor(bestToolsOnHost.tool?.version, version) &&
     isSameMinor(bestToolsOnHost.etcd?.version, member.version);
-  const {
-    tool: restoreTool,
-    etcd: etcdServerTool,
-    inImage: restoreToolInImage,
-  } = isCompatible
-    ? bestToolsOnHost
-    : selectTools([...allTools, ...(await copyToolsFromImage(hostFileSystem, member.image))]);
-  return { restore: restoreTool?.path, etcd: etcdServerTool?.path, inImage: restoreToolInImage };
+  const image = isCompatible || !runsOnHostItself(hostFileSystem) ? undefined : member.image;
+  const isImagePresent = image === undefined ? undefined : await hasImage(image);
+  const { tool, etcd, inImage } =
+    isImagePresent === true
+      ? selectTools([...allTools, ...(await copyToolsFromImage(hostFileSystem, image!))])
+      : bestToolsOnHost;
+  return {
+    restore: tool?.path,
+    etcd: etcd?.path,
+    inImage,
+    imageToPull: isImagePresent === false ? image : undefined,
+  };
 }
 
 /**
  * Copies the programs out of the image that etcd's manifest names, because a crashing etcd has no running
  * container. That image is as trustworthy as the container.
  */
-async function copyToolsFromImage(hostFileSystem: HostFiles, image: string | undefined): Promise<EtcdTool[]> {
-  if (image === undefined || !runsOnHostItself(hostFileSystem)) return [];
+async function copyToolsFromImage(hostFileSystem: HostFiles, image: string): Promise<EtcdTool[]> {
   const mountFolder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-image-'));
-  const runCtrImages = (...args: string[]) => runOnHost('ctr', ['--namespace', 'k8s.io', 'images', ...args]);
-  try {
-    if (!(await runCtrImages('mount', image, mountFolder)).ok) return [];
+  let isMounted = false;
+  return withMountedImage(image, mountFolder, async () => {
+    isMounted = true;
     const copiedTools: EtcdTool[] = [];
-    for (const tool of await findTools({ root: mountFolder }, undefined)) {
+    for (const tool of await findTools({ root: mountFolder }, undefined))
       copiedTools.push({ ...tool, from: 'container', path: await copyTool(hostFileSystem, tool.path) });
-    }
     return copiedTools;
-  } finally {
-    await runCtrImages('unmount', '--rm', mountFolder);
-    await rmdir(mountFolder).catch(() => undefined);
-  }
+  }).catch((error: unknown) => {
+    // The programs can still come from another host, or from the workstation.
+    if (isMounted) throw error;
+    return [];
+  });
 }
 
 /** Copies a program that is inside a container to the host, because it disappears when the container stops. */

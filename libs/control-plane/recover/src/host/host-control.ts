@@ -2,6 +2,7 @@ import { mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import {
   findProcessesStartedFrom,
+  HELD_MANIFESTS_FOLDER,
   type HostFiles,
   resolveHostPath,
   describeProcessesStartedFrom,
@@ -192,11 +193,8 @@ export async function hasMemberFolder(
   return isFolder(resolveHostPath(hostFileSystem, path.join(dataDir, 'member')).here);
 }
 
-/** The folder that holds the manifests of stopped pods. It is beside the kubelet's manifest folder. */
-export const HELD_MANIFESTS_FOLDER = 'etcd-kloset-held-manifests';
-
 /** Stops a static pod by moving its manifest out of the kubelet's folder. */
-async function disableStaticPod(
+export async function disableStaticPod(
   hostFileSystem: HostFiles,
   member: Programs,
   manifestPath: string,

@@ -26,6 +26,7 @@ import { createFileOperations } from '../ssh/transfer.ts';
 import { createApiServerOperations } from './api-server-host.ts';
 import { copyToolIfInContainer, findHostTools, makeToolFolder } from './choose-tools.ts';
 import { groupMembersByHash } from './compare-members.ts';
+import { pullImage } from './containerd.ts';
 import { copyMemberDataAndApplyWal, removeMemberCopy } from './copy-member.ts';
 import { deleteStaleLeases } from './delete-stale-kubernetes-leases.ts';
 import { startControlPlanePods, startEtcd, hasMemberFolder } from './host-control.ts';
@@ -111,6 +112,8 @@ function createInspectOperations(context: HostContext) {
       probePeers(context, member, others),
     findTools: ({ member, version }: { member: RecoverableMember; version: string | undefined }) =>
       findHostTools(hostFileSystem, member, version),
+    /** @returns why the image could not be pulled */
+    pullImage: (image: string) => pullImage(context, image),
     /** @returns a path of the program that remains valid after etcd's container has stopped */
     keepTool: (file: string) => copyToolIfInContainer(hostFileSystem, file),
     /** @returns where a program of this name should be uploaded */

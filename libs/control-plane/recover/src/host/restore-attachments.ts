@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { formatCountWithNoun } from '@etcd-kloset/errors';
-import { type HostFiles } from '@etcd-kloset/hosts';
+import { HELD_MANIFESTS_FOLDER, type HostFiles } from '@etcd-kloset/hosts';
 import {
   type AttachedFile,
   selectSharedHostFiles,
@@ -13,15 +13,9 @@ import {
 } from '@etcd-kloset/restore';
 import { type HostContext } from '../host-context.ts';
 import { STATE_FOLDER } from '../host-folders.ts';
-import { HELD_MANIFESTS_FOLDER } from './host-control.ts';
+import { isManifestCopy, listOtherPods, MANIFESTS, markMountedFiles } from './attached-pods.ts';
 import { writeStateFile } from './journal.ts';
 import { isFolder } from './member-folders.ts';
-
-/**
- * The kubelet starts a pod as soon as its manifest is in this folder, so manifests are held back until etcd
- * has its data.
- */
-const MANIFESTS = /^etc\/kubernetes\/manifests\//;
 
 /** A blank host without etcd's package gets this unit among the administrator's. */
 export const PACKAGED_UNIT = /^(usr\/(local\/)?)?lib\/systemd\/system\/etcd\.service$/;
@@ -34,14 +28,14 @@ const UNITS = /\/systemd\/system\/(etcd|kubelet)/;
  * files that all hosts share.
  *
  * @param memberName the name of the host's member. Undefined for a blank host that replaces a lost one: it gets all
- * files, and its manifests go to the folder of held manifests
+ * files, and its manifests are held back until etcd has its data
  */
 export function selectAttachmentsForHost(
   attachedFiles: readonly AttachedFile[],
   memberName: string | undefined,
 ): AttachedFile[] {
   if (memberName === undefined) {
-    return attachedFiles.map((file) => ({
+    return markMountedFiles(attachedFiles).map((file) => ({
       ...file,
       name: file.name
         .replace(MANIFESTS, `etc/kubernetes/${HELD_MANIFESTS_FOLDER}/`)
@@ -49,8 +43,37 @@ export function selectAttachmentsForHost(
     }));
   }
   return (
-    areFromMemberHost(attachedFiles, memberName) ? attachedFiles : selectSharedHostFiles(attachedFiles)
+    areFromMemberHost(attachedFiles, memberName) ? attachedFiles : selectFilesForOtherHosts(attachedFiles)
   ).filter(({ name }) => !MANIFESTS.test(name) && !UNITS.test(name));
+}
+
+/**
+ * Returns the files for a host that takes over the name and the address of a lost one. Pods that do not use etcd start
+ * at once.
+ *
+ * @param hasKubelet a host without one may be the workstation, which must not get files outside the preset locations
+ */
+export function selectFilesForSameIdentity(
+  attachedFiles: readonly AttachedFile[],
+  hasKubelet: boolean,
+): AttachedFile[] {
+  const otherManifests = listOtherPods(attachedFiles).map(({ manifest }) => manifest);
+  return selectAttachmentsForHost(attachedFiles, undefined).map((file, index) => {
+    const { name } = attachedFiles[index]!;
+    if (otherManifests.includes(name.replace(MANIFESTS, ''))) return { ...file, name };
+    return hasKubelet ? file : { ...file, isMounted: false };
+  });
+}
+
+/** /etc/kubernetes can hold anything of the backed-up host, so other hosts get only its keys and what the pods mount. */
+export function selectFilesForOtherHosts(attachedFiles: readonly AttachedFile[]): AttachedFile[] {
+  const marked = markMountedFiles(attachedFiles);
+  return selectSharedHostFiles(
+    attachedFiles.filter(
+      ({ name }, index) =>
+        marked[index]!.isMounted === true || !/^etc\/kubernetes\/(?!(pki|ssl)\/)/.test(name),
+    ),
+  );
 }
 
 /**
@@ -145,6 +168,7 @@ function areFromMemberHost(files: readonly AttachedFile[], memberName: string): 
   return files.some(
     ({ name, bytes }) =>
       /etcd/.test(name) &&
+      !isManifestCopy(name) &&
       /\.(ya?ml|env|service)$|default\/etcd$/.test(name) &&
       new RegExp(`(--name[= ]|\\bname: *|ETCD_NAME=)["']?${escapeRegExp(memberName)}["']?\\s`).test(
         Buffer.from(bytes).toString('utf8'),

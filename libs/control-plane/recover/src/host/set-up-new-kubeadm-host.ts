@@ -3,27 +3,26 @@
  * `--attach-preset kubeadm` saved from another host. The manifests are reused, so that manual edits survive,
  * and kubeadm issues the host's own certificates.
  */
+import { isUtf8 } from 'node:buffer';
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rm, symlink } from 'node:fs/promises';
 import { isIP } from 'node:net';
-import { type HostFiles, readKubeconfig } from '@etcd-kloset/hosts';
+import { type HostFiles, readKubeconfig, readManifest } from '@etcd-kloset/hosts';
 import { type AttachedFile } from '@etcd-kloset/restore';
 import { pollUntil } from '@etcd-kloset/timing';
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
 import { CONFIGURATION_FILES } from './attached-layout.ts';
+import { terminatePod } from './containerd.ts';
+import { disableStaticPod, startControlPlanePods } from './host-control.ts';
 import { ADMIN_KUBECONFIG } from './host-probes.ts';
+import { type HostIdentity } from './identity-files.ts';
 import { writeStateFile } from './journal.ts';
 import { markControlPlaneNode } from './mark-control-plane-node.ts';
 import { escapeRegExp } from './restore-attachments.ts';
 import { runOnHost } from './run-on-host.ts';
 import { type EtcdUnitSetup, issueMemberCertificate } from './set-up-etcd-unit.ts';
-
-export interface HostIdentity {
-  readonly name: string;
-  readonly address: string;
-}
 
 /** What kubeadm needs to issue a blank host's certificates. */
 export interface NewHostSetup extends HostIdentity {
@@ -36,6 +35,8 @@ export interface NewHostSetup extends HostIdentity {
   readonly etcdUnit?: EtcdUnitSetup | undefined;
   /** Set if it is not kubeadm's default. */
   readonly certificatesDir?: string;
+  /** The paths of the manifests of other static pods, such as a load balancer. They start with the control plane. */
+  readonly otherManifests?: readonly string[];
 }
 
 /** Where kubespray keeps the certificates. It makes kubeadm's own folder a link to this one. */
@@ -76,6 +77,16 @@ export function adaptFilesToNewHost(
           isIP(oldIdentity.address) === 0 ? newIdentity.address : address,
         ),
     );
+  // A load balancer's configuration names its own host. A host name is not replaced, because it could be any word there.
+  const adaptMountedFile = (file: AttachedFile): AttachedFile =>
+    file.isMounted === true && isIP(oldIdentity.address) !== 0 && isUtf8(file.bytes)
+      ? {
+          ...file,
+          bytes: Buffer.from(
+            Buffer.from(file.bytes).toString().replace(oldAddressPattern, newIdentity.address),
+          ),
+        }
+      : file;
   const apiServerCertFile = files.find((file) => file.name === 'etc/kubernetes/pki/apiserver.crt');
   const subjectAltNamesText =
     apiServerCertFile && new X509Certificate(apiServerCertFile.bytes).subjectAltName;
@@ -88,7 +99,7 @@ export function adaptFilesToNewHost(
       .map((file) =>
         CONFIGURATION_FILES.test(file.name) || KUBECONFIG_FILES.test(file.name)
           ? { ...file, bytes: replaceNameAndAddress(file.bytes) }
-          : file,
+          : adaptMountedFile(file),
       ),
     setup: {
       ...newIdentity,
@@ -124,15 +135,24 @@ async function runInitPhases(
     await runKubeadm(['init', 'phase', ...phase.split(' '), '--config', kubeadmConfigPath], signal);
 }
 
-/** Undoes {@link issueHostCertificates}, so that the next recovery finds a blank host. */
-export async function removeIssuedFiles(
-  { signal }: HostContext,
-  { hasControlPlane = true, hasEtcdPod = true, etcdUnit }: NewHostSetup,
+export async function startOtherPods(
+  { hostFileSystem }: HostContext,
+  setup: NewHostSetup | undefined,
 ): Promise<void> {
+  await startControlPlanePods({ hostFileSystem, member: { manifests: setup?.otherManifests ?? [] } });
+}
+
+/** Undoes {@link issueHostCertificates} and {@link startOtherPods}, so that the next recovery finds a blank host. */
+export async function removeIssuedFiles(
+  context: HostContext,
+  { hasControlPlane = true, hasEtcdPod = true, etcdUnit, name: nodeName, otherManifests = [] }: NewHostSetup,
+): Promise<void> {
+  const { signal } = context;
   for (const { certFile, keyFile } of etcdUnit?.certificates ?? [])
     for (const file of [certFile, keyFile]) await rm(file, { force: true });
   if (!hasControlPlane && !hasEtcdPod) return;
   await runOnHost('systemctl', ['stop', 'kubelet'], signal);
+  for (const manifest of otherManifests) await stopOtherPod(context, manifest, nodeName);
   const issuedFiles = [
     '/etc/kubernetes/kubelet.conf',
     '/var/lib/kubelet/pki/kubelet-client-current.pem',
@@ -141,6 +161,15 @@ export async function removeIssuedFiles(
     ),
   ];
   for (const file of issuedFiles) await rm(file, { force: true });
+}
+
+/** A load balancer that kept running could hold the cluster's address. */
+async function stopOtherPod(context: HostContext, manifest: string, nodeName: string): Promise<void> {
+  const { hostFileSystem, report } = context;
+  for (const { name } of (await readManifest(hostFileSystem, manifest))?.pods ?? [])
+    if (!(await terminatePod(`${name}-${nodeName.toLowerCase()}`)))
+      report.warn(`stop the pod ${name} with crictl, because containerd does not answer`);
+  await disableStaticPod(hostFileSystem, { manifests: [] }, manifest);
 }
 
 const REGISTRATION_MS = 300_000;

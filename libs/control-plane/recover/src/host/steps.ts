@@ -21,7 +21,7 @@ import { replaceHostFilesFromBackup, restoreReplacedFiles } from './replace-file
 import { removeRestoredFiles } from './restore-attachments.ts';
 import { runsOnHostItself } from './run-on-host.ts';
 import { enableEtcdUnit } from './set-up-etcd-unit.ts';
-import { removeIssuedFiles } from './set-up-new-kubeadm-host.ts';
+import { removeIssuedFiles, startOtherPods } from './set-up-new-kubeadm-host.ts';
 import { waitForApiServer } from './wait-for-api-server.ts';
 
 export interface StepRequest<Name> {
@@ -81,6 +81,7 @@ const RECOVERY_STEPS = {
   check: (context, { journal, isHostByHost }) =>
     (isHostByHost === true ? checkMemberRecoveredHostByHost : checkMemberStartedWithOthers)(context, journal),
   clients: async (context, { journal }): Promise<undefined> => {
+    await startOtherPods(context, journal.newHost);
     await startControlPlanePods(
       { hostFileSystem: context.hostFileSystem, member: journal.host },
       async () => {

@@ -1,6 +1,8 @@
 import { HostError } from '../errors.ts';
-import { type HostFiles, listHostFolder } from '../host-files.ts';
+import { runsEtcd } from '../etcd-pods.ts';
+import { type HostFiles } from '../host-files.ts';
 import { findApiServerPod } from '../kube-apiserver-settings.ts';
+import { classifyMounts } from '../pod-mounts.ts';
 import { findStaticPodFolder, readManifestFolder } from '../static-pods.ts';
 import { findEtcdUnitPaths } from './etcd-unit.ts';
 import {
@@ -23,11 +25,9 @@ export async function findKubeadmPaths(
   const manifestsFolder =
     (await findStaticPodFolder(host).catch(recordMalformedFile)) ?? `/${KUBERNETES}/manifests`;
   const manifestErrors: HostError[] = [];
-  const apiServerPod = await findApiServerPod(
-    host,
-    await readManifestFolder(host, manifestsFolder, manifestErrors),
-    manifestErrors,
-  );
+  const manifests = await readManifestFolder(host, manifestsFolder, manifestErrors);
+  const pods = manifests.flatMap((manifest) => manifest.pods);
+  const apiServerPod = await findApiServerPod(host, manifests, manifestErrors);
   // If no API server was found, report the malformed manifests, because one of them may be the API server's.
   if (apiServerPod === undefined) manifestErrors.forEach(recordMalformedFile);
   const etcdUnitPaths = await findEtcdUnitPaths(host);
@@ -43,20 +43,16 @@ export async function findKubeadmPaths(
       // obsolete.
       `${KUBELET}/pki/kubelet-client-current.pem`,
     ],
-    // Attach only the configuration files, not the whole folder: `kubeadm upgrade` keeps copies of etcd's
-    // data in tmp/.
     optionalPaths: [
-      ...(await listHostFolder(host, KUBERNETES))
-        .filter((name) => /\.(conf|ya?ml|json|env)$/.test(name))
-        .map((name) => `${KUBERNETES}/${name}`),
       ...['instance-config.yaml', 'pki/kubelet.crt', 'pki/kubelet.key'].map((name) => `${KUBELET}/${name}`),
-      // kubespray keeps the certificates here, and makes pki a link to this folder.
-      `${KUBERNETES}/ssl`,
       // kubespray has its own unit for the kubelet, and a host of an external etcd has a drop-in.
       ...KUBELET_UNIT_PATHS,
       ...etcdUnitPaths.identifyingPaths,
       ...etcdUnitPaths.optionalPaths,
     ],
     apiServerFiles: (apiServerPod?.reads ?? []).map(toAttachmentName),
+    configurationPaths: [...classifyMounts(pods).configuration.map(toAttachmentName), KUBERNETES],
+    // The snapshot itself has etcd's data.
+    dataPaths: classifyMounts(pods.filter((pod) => !runsEtcd(pod))).data.map(toAttachmentName),
   };
 }

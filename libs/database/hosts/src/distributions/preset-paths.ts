@@ -13,6 +13,10 @@ export interface PresetPaths {
    * decrypt.
    */
   readonly apiServerFiles: readonly string[];
+  /** Files and whole folders of configuration. The backup names what it cannot attach from them. */
+  readonly configurationPaths?: readonly string[];
+  /** What static pods mount as data. The backup names it, and does not attach it. */
+  readonly dataPaths?: readonly string[];
 }
 
 export const KUBERNETES = 'etc/kubernetes';

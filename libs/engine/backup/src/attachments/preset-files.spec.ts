@@ -70,6 +70,80 @@ describe('the kubeadm preset', () => {
     expect(files.find(({ name }) => name.endsWith('ca.key'))).toMatchObject({ mode: 0o644, wholePath: true });
   });
 
+  const pod = (mounts: Record<string, 'ro' | 'rw'>): string => {
+    const entries = Object.entries(mounts);
+    const volumeMounts = entries.map(([name, mode]) => ({ name, mountPath: name, readOnly: mode === 'ro' }));
+    const volumes = entries.map(([name]) => ({ name, hostPath: { path: name } }));
+    return JSON.stringify({ spec: { containers: [{ name: 'balancer', volumeMounts }], volumes } });
+  };
+
+  it('attaches all of /etc/kubernetes and the configuration that static pods mount, without logs or system files', async () => {
+    const manifest = 'etc/kubernetes/manifests/balancer.yaml';
+    const configuration = [
+      'etc/kubernetes/admission-controls/podsecurity.yaml',
+      'etc/kubernetes/known_tokens.csv',
+      'etc/haproxy/haproxy.cfg',
+      'etc/keepalived/check.sh',
+      'srv/balancer/rules',
+    ];
+    const unwanted = [
+      'etc/ssl/certs/a.pem',
+      'var/log/balancer/out',
+      'etc/hosts',
+      'etc/etcd-kloset/writer.key',
+    ];
+    putAll([...KUBEADM, ...configuration, ...unwanted, 'etc/haproxy/other.cfg']);
+    putAll(
+      ['audit/audit.log', 'audit/audit.log.1', 'etcd-kloset-held-manifests/a'].map(
+        (name) => `etc/kubernetes/${name}`,
+      ),
+    );
+    put(
+      manifest,
+      pod({
+        '/etc/haproxy/haproxy.cfg': 'ro',
+        '/etc/keepalived': 'rw',
+        '/srv/balancer': 'ro',
+        '/': 'ro',
+        ...Object.fromEntries(unwanted.map((name) => [`/${name}`, 'ro' as const])),
+      }),
+    );
+    const { files, warnings } = await readPresetFiles('kubeadm', root);
+    expect(files.map(({ name }) => name)).toEqual([...KUBEADM, ...configuration, manifest].sort());
+    expect(warnings).toEqual([]);
+  });
+
+  it('names what else it leaves out of these folders, and does not fail', async () => {
+    putAll([
+      ...KUBEADM,
+      'srv/state/db',
+      'etc/kubernetes/old/member/snap/db',
+      'etc/kubernetes/old/member/wal/0',
+    ]);
+    put('etc/kubernetes/manifests/balancer.yaml', pod({ '/srv/state': 'rw', '/etc/haproxy': 'ro' }));
+    put('etc/kubernetes/backups/kloset.json');
+    put('etc/kubernetes/identity.txt', 'AGE-SECRET-KEY-PQ-1QQ');
+    put('etc/kubernetes/snapshot.db', 'x'.repeat(2_000_000));
+    symlinkSync('/etc', path.join(root, 'etc/kubernetes/up'));
+    const { files, warnings } = await readPresetFiles('kubeadm', root);
+    expect(files).toHaveLength(KUBEADM.length + 1);
+    expect(warnings.map((warning) => /leaves out (\S+): /.exec(warning)![1])).toEqual([
+      '/etc/haproxy',
+      ...['backups', 'identity.txt', 'snapshot.db', 'up', 'old/member'].map(
+        (name) => `/etc/kubernetes/${name}`,
+      ),
+      '/srv/state',
+    ]);
+  });
+
+  it('stops at its limit of files, and has the shallow ones by then', async () => {
+    putAll([...KUBEADM, 'etc/kubernetes/z.yaml']);
+    putAll(Array.from({ length: 520 }, (_, index) => `etc/kubernetes/a/${index}`));
+    const { files, warnings } = await readPresetFiles('kubeadm', root);
+    expect(files.map(({ name }) => name)).toContain('etc/kubernetes/z.yaml');
+    expect(warnings).toEqual([expect.stringMatching(/ and 11 more: the folders have more than 500 files/)]);
+  });
+
   it('attaches the EncryptionConfiguration from the path that the API server uses', async () => {
     putAll(KUBEADM);
     put(API_SERVER, apiServer('/opt/encryption'));

@@ -8,6 +8,7 @@ import {
   type AttachPreset,
   type PresetPaths,
   DISTRIBUTIONS,
+  isAtOrBelow,
 } from '@etcd-kloset/hosts';
 import {
   type AttachmentFile,
@@ -16,13 +17,18 @@ import {
   requireNotDataDirOrStore,
   requireWithinSizeLimit,
 } from '@etcd-kloset/snapshot-io';
+import {
+  describeLeftOutPaths,
+  findSiblingLinkTarget,
+  readConfigurationFolders,
+} from './configuration-folders.ts';
 
 /** The files found on a host for a preset. */
 interface PresetFiles {
   readonly files: AttachmentFile[];
   /** Paths that such a host usually has but this one lacks. */
   readonly missing: string[];
-  /** One warning for each configuration file that could not be parsed, so that the files it names are unknown. */
+  /** They name what was left out, and each configuration file that could not be parsed. */
   readonly warnings: string[];
 }
 
@@ -51,12 +57,18 @@ export async function readPresetFiles(preset: AttachPreset, root = '/'): Promise
     expectedPaths,
     optionalPaths,
     apiServerFiles: apiServerFilePaths,
+    configurationPaths = [],
+    dataPaths = [],
   } = await resolvePresetPaths(preset, host, parseErrors);
   const filesByName = new Map<string, FoundFile>();
   const missingFiles: string[] = [];
-  for (const name of [
-    ...new Set([...identifyingPaths, ...expectedPaths, ...apiServerFilePaths, ...optionalPaths]),
-  ]) {
+  const namedPaths = new Set([
+    ...identifyingPaths,
+    ...expectedPaths,
+    ...apiServerFilePaths,
+    ...optionalPaths,
+  ]);
+  for (const name of namedPaths) {
     const files = await listFiles(host, name, []);
     for (const file of files) filesByName.set(file.name, file);
     if (files.length === 0 && !optionalPaths.includes(name)) missingFiles.push(name);
@@ -70,10 +82,20 @@ export async function readPresetFiles(preset: AttachPreset, root = '/'): Promise
   }
   const missingApiServerFile = apiServerFilePaths.find((name) => missingFiles.includes(name));
   if (missingApiServerFile !== undefined) throw missingApiServerFileError(root, missingApiServerFile);
-  const files = [...filesByName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-  requireWithinSizeLimit(files);
+  const namedFiles = [...filesByName.values()];
+  requireWithinSizeLimit(namedFiles);
+  const configuration = await readConfigurationFolders(
+    host,
+    configurationPaths,
+    new Set([...namedPaths, ...filesByName.keys()]),
+  );
+  const files = [...(await Promise.all(namedFiles.map(readFoundFile))), ...configuration.files];
+  const leftOutData = dataPaths
+    .filter((folder) => !files.some(({ name }) => isAtOrBelow(name, folder)))
+    .map((name) => ({ name, reason: 'a static pod can write to it, so it is taken for data' }));
+  warnings.push(...describeLeftOutPaths([...configuration.leftOut, ...leftOutData]));
   return {
-    files: await Promise.all(files.map(readFoundFile)),
+    files: files.sort((a, b) => (a.name < b.name ? -1 : 1)),
     missing: missingFiles.map((name) => `/${name}`),
     warnings,
   };
@@ -137,13 +159,6 @@ async function listFiles(
     files.push(...(await listFiles(host, `${name}/${entry}`, [...ancestorPaths, resolvedLocalPath])));
   }
   return files;
-}
-
-/** Returns the target's name if `name` is a symlink to a file in the same folder. */
-function findSiblingLinkTarget(host: HostFiles, name: string, resolvedPath: string): string | undefined {
-  const folder = resolveHostPath(host, path.posix.dirname(name)).here;
-  const isLink = resolvedPath !== path.join(folder, path.posix.basename(name));
-  return isLink && path.dirname(resolvedPath) === folder ? path.basename(resolvedPath) : undefined;
 }
 
 async function statIfExists(file: string): Promise<Stats | undefined> {

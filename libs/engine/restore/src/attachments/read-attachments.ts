@@ -23,6 +23,11 @@ export interface AttachedFile {
   readonly wholePath?: boolean | undefined;
   /** Set if the name was a symbolic link: the name of its target in the same folder. */
   readonly linkTo?: string | undefined;
+  /**
+   * Set by a recovery, and never by the store, if the host also gets the manifest of a static pod that mounts this file.
+   * That manifest already controls the host, so the file may be written outside the preset locations.
+   */
+  readonly isMounted?: boolean | undefined;
 }
 
 /**

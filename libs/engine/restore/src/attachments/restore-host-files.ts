@@ -17,7 +17,7 @@ interface HostFiles {
   readonly different: string[];
   /** Names of files that exist with the backed-up content. */
   readonly present: string[];
-  /** Names of files outside the preset locations. They are never restored to the host. */
+  /** Names of files that are not {@link isRestorable}. */
   readonly elsewhere: string[];
 }
 
@@ -34,7 +34,7 @@ export async function compareAttachmentsWithHost(
 ): Promise<HostFiles> {
   const comparison: HostFiles = { missing: [], different: [], present: [], elsewhere: [] };
   for (const file of files.filter(({ wholePath }) => wholePath === true)) {
-    const hostContentOrStatus = isInPresetLocation(file) ? await readHostFile(root, file.name) : 'elsewhere';
+    const hostContentOrStatus = isRestorable(file) ? await readHostFile(root, file.name) : 'elsewhere';
     if (hostContentOrStatus === 'elsewhere') comparison.elsewhere.push(file.name);
     else if (hostContentOrStatus === 'nothing') comparison.missing.push(file);
     else if (hostContentOrStatus !== 'no file' && hostContentOrStatus.equals(file.bytes))
@@ -44,10 +44,10 @@ export async function compareAttachmentsWithHost(
   return comparison;
 }
 
-/** Whether a recovery may write this file: both the file and its link target must be in a preset location. */
-function isInPresetLocation({ name, linkTo }: AttachedFile): boolean {
+/** Whether a recovery may write this file. Unless it is mounted, it and its link target must be in a preset location. */
+export function isRestorable({ name, linkTo, isMounted }: AttachedFile): boolean {
   const target = linkTo === undefined ? name : path.posix.join(path.posix.dirname(name), linkTo);
-  return isPresetLocation(name) && isPresetLocation(target);
+  return isMounted === true || (isPresetLocation(name) && isPresetLocation(target));
 }
 
 async function readHostFile(root: string, name: string): Promise<Buffer | 'nothing' | 'no file'> {
@@ -70,7 +70,7 @@ async function readHostFile(root: string, name: string): Promise<Buffer | 'nothi
 
 /**
  * Writes the attachments that a host lacks to their original paths, with their original modes. It never
- * overwrites a file, never writes outside `root`, and writes only to preset locations. Each file appears
+ * overwrites a file, never writes outside `root`, and writes only {@link isRestorable} files. Each file appears
  * atomically, so a failed call can be repeated.
  *
  * A static pod manifest starts its pod, so manifests are written last. A caller whose etcd has no data yet
@@ -229,9 +229,9 @@ export function selectSharedHostFiles(files: readonly AttachedFile[]): AttachedF
 }
 
 const HOST_SPECIFIC =
-  /^(etc\/kubernetes\/(manifests|static-pod-resources)|etc\/(rancher|systemd|default|etcd)|var\/lib\/kubelet)\/|\/(cred|tls)\/|\.(conf|env)$|\/kube(let|adm)-[\w-]+\.yaml$/;
+  /^(etc\/kubernetes\/(manifests|static-pod-resources)|etc\/(rancher|systemd|default|etcd)|var\/lib\/kubelet)\/|\/(cred|tls)\/|\.(conf|env)(\.\w+)?$|\/kube(let|adm)-[\w-]+\.yaml$/;
 
-const KEY = /\.(crt|key|pem|pub)$/;
+const KEY = /\.(crt|key|pem|pub)(\.\w+)?$/;
 
 /** The keys that kubeadm's documentation says to copy between hosts. */
 const COMMON_KEY = /^(ca|front-proxy-ca|sa)\./;

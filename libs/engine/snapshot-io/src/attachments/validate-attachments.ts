@@ -92,7 +92,7 @@ const IDENTITY = /^AGE-SECRET-KEY-/m;
 const MAX_IDENTITY_BYTES = 64 * 1024;
 
 /** Whether a file holds an age identity, such as the owner's. */
-function containsAgeIdentity(bytes: Uint8Array): boolean {
+export function containsAgeIdentity(bytes: Uint8Array): boolean {
   return bytes.length <= MAX_IDENTITY_BYTES && IDENTITY.test(Buffer.from(bytes).toString('latin1'));
 }
 

@@ -1,15 +1,9 @@
 /* Derives the API server of a rehearsal from the backed-up manifest. */
 import path from 'node:path';
-import {
-  findCommand,
-  parseApiServerSettings,
-  parseGoFlags,
-  parsePods,
-  parseYaml,
-  resolveCommandLine,
-} from '@etcd-kloset/hosts';
+import { findApiServerCommand, parseApiServerSettings, parsePods, parseYaml } from '@etcd-kloset/hosts';
 import { type AttachedFile } from '@etcd-kloset/restore';
 import { RecoverError } from '../../errors.ts';
+import { isManifestCopy } from '../../host/attached-pods.ts';
 import { ADMIN_KUBECONFIG } from '../../host/host-probes.ts';
 import { API_SERVER_PORT, type ApiServerPlan, ETCD_URL } from '../../host/rehearsal/job.ts';
 
@@ -21,7 +15,11 @@ const REPLACED_FLAGS =
 const KEPT_VARIABLES = /^(GO|KUBE)/;
 
 export function isApiServerManifest({ name, wholePath }: Pick<AttachedFile, 'name' | 'wholePath'>): boolean {
-  return wholePath === true && /manifests\/kube-apiserver\.(ya?ml|json|manifest)$/.test(name);
+  return (
+    wholePath === true &&
+    !isManifestCopy(name) &&
+    /manifests\/kube-apiserver\.(ya?ml|json|manifest)$/.test(name)
+  );
 }
 
 /**
@@ -34,15 +32,10 @@ export function planApiServer(attachedFiles: readonly AttachedFile[]): ApiServer
   );
   const manifest = attachedFiles.find(isApiServerManifest)!;
   const pods = parsePods(parseYaml(toText(manifest), `/${manifest.name}`));
-  for (const container of pods.flatMap(({ containers }) => containers)) {
+  const found = findApiServerCommand(pods);
+  if (found !== undefined && /^\w/.test(found.container.image)) {
+    const { container, command, flags } = found;
     const { image, toHostPath, mountPaths = [] } = container;
-    const command = findCommand(
-      /^kube-apiserver$/,
-      resolveCommandLine(container, 'kube-apiserver'),
-      container.variables,
-    );
-    if (command === undefined || !/^\w/.test(image)) continue;
-    const flags = [...parseGoFlags(command.args)];
     const { reads, etcdPrefix = 'registry', encryptionConfig } = parseApiServerSettings(flags, toHostPath);
     const encryptionFile = encryptionConfig === undefined ? undefined : hostFiles.get(encryptionConfig);
     return {

@@ -1,15 +1,16 @@
 /* Decides from the store alone what a rehearsal restores and starts. */
 import path from 'node:path';
 import { formatNameList, suggestCommand } from '@etcd-kloset/errors';
-import { DISTRIBUTIONS, isPresetLocation } from '@etcd-kloset/hosts';
-import { detectDistribution } from '@etcd-kloset/restore';
+import { DISTRIBUTIONS } from '@etcd-kloset/hosts';
+import { detectDistribution, isRestorable } from '@etcd-kloset/restore';
 import { type RestorePlan } from '@etcd-kloset/restore-plan';
 import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
 import { AttachedFiles } from '../attached-files.ts';
 import { type OpenedPoint, planRestoreForRecovery } from '../restore-point.ts';
 import { type Session } from '../session.ts';
 import { RecoverError } from '../../errors.ts';
-import { type ApiServerPlan } from '../../host/rehearsal/job.ts';
+import { describeMissingMounts, markMountedFiles } from '../../host/attached-pods.ts';
+import { type ApiServerPlan, type RehearsalCheck } from '../../host/rehearsal/job.ts';
 import { isApiServerManifest, planApiServer } from './plan-api-server.ts';
 
 export interface RehearsalPlan {
@@ -18,6 +19,8 @@ export interface RehearsalPlan {
   readonly apiServer?: ApiServerPlan;
   /** The id of the snapshot that has the API server's files. */
   readonly filesSnapshot?: string;
+  /** What the sandbox cannot reveal, because it does not start the other static pods. */
+  readonly fileChecks?: readonly RehearsalCheck[];
   readonly etcdImage?: string | undefined;
   readonly warnings: readonly string[];
 }
@@ -52,14 +55,20 @@ export async function planRehearsal(session: Session, openedPoint: OpenedPoint):
       "A recovery onto new hosts needs the control plane's files too, and `etcd-kloset setup` backs them up. ",
     );
   const apiServer = planApiServer(hostFiles.files);
-  const manualFiles = hostFiles.files
-    .filter(({ name, wholePath }) => wholePath === true && !isPresetLocation(name))
+  const manualFiles = markMountedFiles(hostFiles.files)
+    .filter((file) => file.wholePath === true && !isRestorable(file))
     .map(({ name }) => `/${name}`);
   const { version } = summary.etcd;
   return {
     point,
     apiServer,
     filesSnapshot: hostFiles.summary.id,
+    fileChecks: describeMissingMounts(hostFiles.files).map((detail) => ({
+      name: 'files',
+      status: 'warning',
+      detail,
+      remedy: 'Take a new backup on a control-plane host. It names what it leaves out.',
+    })),
     // An external etcd has no manifest here, but Kubernetes' registries have an image of most versions.
     etcdImage:
       hostFiles.member?.image ?? (version && `${path.posix.dirname(apiServer.image)}/etcd:${version}-0`),

@@ -45,9 +45,6 @@ export async function providePrograms(
         advice: 'Import that image into containerd there. A real recovery needs it too.',
       },
     );
-  const etcdProblem = etcdImage && (await operations.pullImage(etcdImage));
-  if (etcdProblem !== undefined)
-    session.report.note(`${name} cannot pull ${etcdImage!}, so it needs its own etcd: ${etcdProblem}`);
   const member = describeMember(snapshot, etcdImage, folder);
   const [install] = await planRestoreToolInstallation(
     session,

@@ -1,7 +1,7 @@
 /* `recover --rehearse`: restores a backup in a sandbox on a spare host, checks it, and removes it. */
 import path from 'node:path';
 import { isDrillFailure } from '@etcd-kloset/drill';
-import { describeError } from '@etcd-kloset/errors';
+import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { formatRestorePoint, openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { askToRestoreNewestWrite } from '../choose-source.ts';
 import { type Host, withInspectedHosts } from '../hosts.ts';
@@ -10,7 +10,9 @@ import { confirmPlan, formatNumberedList } from '../phases.ts';
 import { predictHashAndAlarms, writeSnapshotFileToHosts } from '../restore-on-hosts.ts';
 import { openRestorePoint } from '../restore-point.ts';
 import { type OwnerStore, type Session } from '../session.ts';
+import { RecoverError } from '../../errors.ts';
 import { estimateRestoredDatabaseBytes } from '../../host/preconditions.ts';
+import { isHostFault } from '../../host/rehearsal/programs.ts';
 import { planRehearsal, type RehearsalPlan } from './plan-rehearsal.ts';
 import { providePrograms, requireSpare } from './prepare-spare.ts';
 import { type RehearsalResult, reportResult } from './report-result.ts';
@@ -32,7 +34,8 @@ export async function rehearseRecovery(sessionWithCache: Session): Promise<0 | 1
       rehearseAndRemove(session, hosts[0]!, plan),
     );
   } catch (error) {
-    if (signal.aborted || options.dryRun === true || !isDrillFailure(error)) throw error;
+    if (signal.aborted || options.dryRun === true || !isDrillFailure(error) || isHostFault(error.message))
+      throw error;
     result = { checks: [{ name: 'restore', status: 'failed', detail: error.message, remedy: error.advice }] };
   }
   return reportResult(session, point.snapshot, result);
@@ -75,7 +78,13 @@ async function rehearse(session: Session, host: Host, plan: RehearsalPlan): Prom
   const folder = await operations.beginRehearsal(estimateRestoredDatabaseBytes(snapshot.summary));
   await confirmPlan(session, formatPlan(host, plan));
   const startedAt = performance.now();
-  const tools = await providePrograms(session, host, plan, folder);
+  const tools = await providePrograms(session, host, plan, folder).catch((error: unknown) => {
+    // An etcdutl that does not even print its version says nothing about the backup.
+    if (!isKlosetError(error) || error.code !== 'restore.etcdutl-failed') throw error;
+    throw new RecoverError('recover.no-tool', error.message, {
+      advice: `Give ${host.name} a working etcdutl.`,
+    });
+  });
   const snapshotFile = path.posix.join(folder, 'snapshot.db');
   await writeSnapshotFileToHosts(session, snapshot, [{ host: operations, file: snapshotFile }]);
   const checks = await operations.runRehearsal({
@@ -94,7 +103,11 @@ async function rehearse(session: Session, host: Host, plan: RehearsalPlan): Prom
     detail: "the backup failed its verification against the cluster's members",
   } as const;
   return {
-    checks: plan.point.verification.status === 'mismatch' ? [mismatch, ...checks] : checks,
+    checks: [
+      ...(plan.point.verification.status === 'mismatch' ? [mismatch] : []),
+      ...checks,
+      ...(plan.fileChecks ?? []),
+    ],
     durationMs: Math.round(performance.now() - startedAt),
   };
 }

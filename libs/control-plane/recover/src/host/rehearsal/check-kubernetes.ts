@@ -1,19 +1,14 @@
 /* Runs in the sandbox: starts the backup's API server on the restored etcd, and reads from it as the administrator. */
-import { mkdir, rmdir, writeFile } from 'node:fs/promises';
-import path from 'node:path';
 import { formatCountWithNoun, formatNameList } from '@etcd-kloset/errors';
 import { type EtcdClient } from '@etcd-kloset/etcd';
-import { type HostFiles, resolveHostPath } from '@etcd-kloset/hosts';
+import { resolveHostPath } from '@etcd-kloset/hosts';
 import { hasFailed } from '../../check-result.ts';
 import { type HostContext } from '../../host-context.ts';
 import { type ApiAnswer, createHostProbes } from '../host-probes.ts';
 import { checkSecrets } from './check-secrets.ts';
 import { API_SERVER_PORT, type ApiServerPlan, type RehearsalCheck, type RehearsalJob } from './job.ts';
-import { CTR_IMAGES, runOrThrow, startServer } from './programs.ts';
-import { IMAGE_MOUNT } from './workspace.ts';
-
-/** The API server runs as `nobody`, so that it can leave neither its root folder nor its namespaces. */
-const USER_AND_GROUP = '65534:65534';
+import { runOrThrow, startServer } from './programs.ts';
+import { getRootFolder, USER_AND_GROUP } from './root-folder.ts';
 
 type Get = (path: string) => Promise<ApiAnswer>;
 
@@ -53,7 +48,8 @@ async function checkApiServer(
   const name = 'api-server';
   report.note('starting the API server');
   report.waitingFor('the API server is not ready yet');
-  const files = await createRootFolder(folder, plan, signal);
+  const files = { root: getRootFolder(folder) };
+  await runOrThrow('mount', ['-t', 'proc', 'proc', resolveHostPath(files, '/proc').here], signal);
   const probes = createHostProbes({ ...context, hostFileSystem: files });
   const get: Get = (resource) =>
     probes.getFromApiServer({ server: `https://127.0.0.1:${API_SERVER_PORT}`, path: resource });
@@ -99,28 +95,4 @@ async function countObjects(get: Get, resource: string): Promise<number | string
     token = metadata.continue ?? '';
   } while (token !== '');
   return count;
-}
-
-/** Builds the file system that the pod would have: a copy of its image, with the attached files where its volumes would be. */
-async function createRootFolder(
-  folder: string,
-  { image, files }: ApiServerPlan,
-  signal: AbortSignal,
-): Promise<HostFiles> {
-  const root = path.join(folder, 'kube-apiserver');
-  const mountPoint = path.join(folder, IMAGE_MOUNT);
-  await mkdir(mountPoint);
-  await runOrThrow('ctr', [...CTR_IMAGES, 'mount', image, mountPoint], signal);
-  await runOrThrow('cp', ['-R', '-P', '--preserve=mode', mountPoint, root], signal);
-  await runOrThrow('ctr', [...CTR_IMAGES, 'unmount', '--rm', mountPoint], signal);
-  await rmdir(mountPoint);
-  const resolve = (name: string): string => resolveHostPath({ root }, name).here;
-  for (const { name, bytes } of files) {
-    await mkdir(path.dirname(resolve(name)), { recursive: true });
-    await writeFile(resolve(name), bytes, { mode: 0o600 });
-  }
-  await mkdir(resolve('/proc'), { recursive: true });
-  await runOrThrow('chown', ['-R', '-h', USER_AND_GROUP, root], signal);
-  await runOrThrow('mount', ['-t', 'proc', 'proc', resolve('/proc')], signal);
-  return { root };
 }

@@ -4,7 +4,26 @@ import { pollUntil } from '@etcd-kloset/timing';
 import { RecoverError } from '../../errors.ts';
 import { runOnHost } from '../run-on-host.ts';
 
-export const CTR_IMAGES = ['--namespace', 'k8s.io', 'images'] as const;
+/**
+ * A program could not start, was killed, or lacked a resource. `chroot` and shells report the first with the exit codes
+ * 125 to 127, and the kernel ends a process with SIGKILL when memory runs out.
+ */
+const HOST_FAULT =
+  /\bspawn \S+ E[A-Z]+|exit code 12[5-7]\b|SIGKILL|no space left on device|disk quota exceeded|cannot allocate memory|out of memory|too many open files|read-only file system|input\/output error/i;
+
+/** Whether a failure lies with the spare host, and therefore says nothing about the backup. */
+export function isHostFault(failure: string): boolean {
+  return HOST_FAULT.test(failure);
+}
+
+/** @throws RecoverError `recover.host-failed` */
+export function requireNoHostFault(failure: string): void {
+  if (!isHostFault(failure)) return;
+  throw new RecoverError('recover.host-failed', `the spare host could not run the rehearsal: ${failure}`, {
+    advice:
+      'This says nothing about the backup, so no result is recorded. Repair the host, or name another one.',
+  });
+}
 
 /** @throws RecoverError `recover.host-failed` */
 export async function runOrThrow(

@@ -2,9 +2,10 @@
 import { listHostFolder, listProcesses, readInstalledVersion, readProcessName } from '@etcd-kloset/hosts';
 import { type HostContext } from '../../host-context.ts';
 import { requireDiskSpaceForRestore } from '../preconditions.ts';
-import { runOnHost, runsOnHostItself } from '../run-on-host.ts';
+import { runsOnHostItself } from '../run-on-host.ts';
 import { type RehearsalCheck, type RehearsalJob } from './job.ts';
-import { CTR_IMAGES, runOrThrow } from './programs.ts';
+import { requireNoHostFault } from './programs.ts';
+import { createRootFolder } from './root-folder.ts';
 import { requireSandboxSupport, runInSandbox } from './sandbox.ts';
 import { createWorkspace, type Workspace } from './workspace.ts';
 
@@ -16,15 +17,13 @@ export interface SpareOperations {
   findClusterActivity(): Promise<string | undefined>;
   /** @returns the rehearsal's folder, which is removed at the latest when this process ends */
   beginRehearsal(databaseBytes: number): Promise<string>;
-  /** Pulls an image unless containerd has it. @returns why that failed */
-  pullImage(image: string): Promise<string | undefined>;
   readEtcdVersion(program: string): Promise<string | undefined>;
   runRehearsal(job: RehearsalJob): Promise<RehearsalCheck[]>;
   endRehearsal(): Promise<void>;
 }
 
 export function createSpareOperations(context: HostContext): SpareOperations {
-  const { hostFileSystem, report, signal } = context;
+  const { hostFileSystem, signal } = context;
   let workspace: Workspace | undefined;
   return {
     async findClusterActivity() {
@@ -42,22 +41,13 @@ export function createSpareOperations(context: HostContext): SpareOperations {
       await requireDiskSpaceForRestore(workspace.folder, databaseBytes);
       return workspace.folder;
     },
-    async pullImage(image) {
-      const images = await runOrThrow('ctr', [...CTR_IMAGES, 'list', '--quiet'], signal);
-      if (images.split('\n').includes(image)) return undefined;
-      report.note(`pulling ${image}`);
-      // Only crictl uses the mirrors and credentials in containerd's configuration.
-      if ((await runOnHost('crictl', ['pull', image], signal)).ok) return undefined;
-      // The progress display of ctr would overflow the output buffer.
-      const { ok, stderr } = await runOnHost(
-        'sh',
-        ['-c', 'exec ctr "$@" >/dev/null', 'ctr', ...CTR_IMAGES, 'pull', image],
-        signal,
-      );
-      return ok ? undefined : stderr.split('\n').at(-1)!;
-    },
     readEtcdVersion: (program) => readInstalledVersion({ root: '/' }, program),
-    runRehearsal: (job) => runInSandbox(context, job, workspace!),
+    async runRehearsal(job) {
+      if (job.apiServer !== undefined) await createRootFolder(job.folder, job.apiServer, signal);
+      const checks = await runInSandbox(context, job, workspace!);
+      for (const { status, detail } of checks) if (status !== 'passed') requireNoHostFault(detail);
+      return checks;
+    },
     async endRehearsal() {
       await workspace?.remove();
     },
