@@ -112,7 +112,7 @@ export function listReplacementRemarks(
     ...(otherManifests === undefined
       ? []
       : [
-          `${hostName} also starts ${otherManifests.join(', ')}. Their configuration gets its address in place of ${getIdentity(lostHost).address}, and still names any other old host.`,
+          `${hostName} also starts the static pods of ${otherManifests.join(', ')}. Their configuration can still have the addresses of other old hosts.`,
         ]),
     ...describeMissingMounts(lostHost.files).map((problem) => `Warning: ${problem}`),
   ];

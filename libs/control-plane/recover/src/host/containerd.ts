@@ -1,5 +1,6 @@
 /* What a recovery and its rehearsal ask of containerd. */
 import { mkdir, rmdir } from 'node:fs/promises';
+import { setTimeout } from 'node:timers/promises';
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
 import { runOnHost } from './run-on-host.ts';
@@ -50,11 +51,20 @@ export async function withMountedImage<Result>(
   }
 }
 
-/** Asks the containers of a pod to end. The kubelet must be stopped. @returns false if containerd does not answer */
+/** How long a container gets to end before it is killed. keepalived needs it to release its address. */
+const GRACE_MS = 5000;
+
+/** Ends the containers of a pod. The kubelet must be stopped. @returns false if containerd does not answer */
 export async function terminatePod(podName: string): Promise<boolean> {
   const filter = `labels."io.kubernetes.pod.name"==${JSON.stringify(podName)}`;
   const { ok, stdout } = await runOnHost('ctr', [...CTR, 'containers', 'list', '--quiet', filter]);
+  const ids = stdout.match(/\S+/g) ?? [];
   // This fails for a container that has already ended.
-  for (const id of stdout.match(/\S+/g) ?? []) await runOnHost('ctr', [...CTR, 'tasks', 'kill', id]);
+  const signalAll = (signal: string): Promise<unknown> =>
+    Promise.all(ids.map((id) => runOnHost('ctr', [...CTR, 'tasks', 'kill', '--signal', signal, id])));
+  await signalAll('SIGTERM');
+  if (ids.length > 0) await setTimeout(GRACE_MS);
+  // The first process of a container ignores SIGTERM unless it has a handler.
+  await signalAll('SIGKILL');
   return ok;
 }
