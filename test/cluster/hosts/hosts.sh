@@ -3,6 +3,7 @@
 #
 #   hosts.sh create LAYERS         makes an empty instance; LAYERS is what `layers.sh build` prints
 #   hosts.sh blank HOST            boots HOST from a new disk that has programs and images, but no cluster
+#   hosts.sh bare HOST             the same without images
 #   hosts.sh off HOST | on HOST    cuts the power | boots from the same disk
 #   hosts.sh exec HOST COMMAND…    runs a command as root on HOST
 #   hosts.sh save FOLDER           powers all hosts off and copies their disks to FOLDER
@@ -46,6 +47,10 @@ new_disk() {
       for each in {1..5}; do echo " server cp$each $NET.1$each:6443 check inter 2s on-marked-down shutdown-sessions"; done
     } | put "$top/etc/haproxy/haproxy.cfg"
   else
+    # With its default list of folders, containerd finds no mirror.
+    { cat "$(cut -d: -f2 <<<"$LAYERS")/etc/containerd/config.toml"
+      printf '[plugins."io.containerd.grpc.v1.cri".registry]\n  config_path = "/etc/containerd/certs.d"\n'
+    } | put "$top/etc/containerd/config.toml"
     put "$top/etc/cni/net.d/10-pods.conflist" <<END
 {"cniVersion":"0.4.0","name":"pods","plugins":[{"type":"ptp","ipam":{"type":"host-local","dataDir":"/run/cni-ipam",
  "subnet":"10.244.$(number "$host").0/24","routes":[{"dst":"0.0.0.0/0"}]}}]}
@@ -132,7 +137,7 @@ run() {
     env -i -C /root HOME=/root TERM="${TERM:-dumb}" PATH="$HOST_PATH" KUBECONFIG=/etc/kubernetes/admin.conf "$@"
 }
 
-blank() {
+bare() {
   local host=$1
   off "$host"; new_disk "$host"; on "$host"
   if [ "$host" = desk ]; then
@@ -144,7 +149,11 @@ blank() {
   run desk cat .ssh/id_ed25519.pub | run "$host" sh -ec 'mkdir -p -m 700 .ssh; cat >.ssh/authorized_keys
     useradd -m -p "*" admin; cp -r .ssh ~admin/; chown -R admin: ~admin/.ssh; echo "admin ALL=(ALL) NOPASSWD: ALL" >/etc/sudoers.d/admin'
   within 120 run "$host" ctr version || die "containerd does not run on $host"
-  run "$host" sh -ec 'for each in /opt/images/*.tar; do ctr -n k8s.io images import "$each"; done' >/dev/null
+}
+
+blank() {
+  bare "$1"
+  [ "$1" = desk ] || run "$1" sh -ec 'for each in /opt/images/*.tar; do ctr -n k8s.io images import "$each"; done' >/dev/null
 }
 
 # Image layers never change, so copies of a disk share them as hard links. That makes a copy take about a second.
@@ -196,7 +205,7 @@ command=${1:-help}; shift || true
 case $command in
   create) [ -n "$DIR" ] && [ ! -e "$DIR/hosts" ] || die "HOSTS_DIR must name a new folder"
     create "$@" ;;
-  blank | on | off | exec | save | load | down | guard | boot)
+  bare | blank | on | off | exec | save | load | down | guard | boot)
     [ -f "$DIR/layers" ] || die "HOSTS_DIR names no instance"
     DIR=$(readlink -f "$DIR"); LAYERS=$(cat "$DIR/layers")
     "${command/exec/run}" "$@" ;;

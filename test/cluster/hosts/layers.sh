@@ -1,12 +1,13 @@
 #!/bin/bash
 # Builds the read-only layers that test hosts boot from. Each layer is built once and kept in the cache.
 #
-#   layers.sh build CACHE ETCD_BIN [KUBERNETES]      prints the layers, topmost first, as an overlayfs `lowerdir`
+#   layers.sh build CACHE ETCD_BIN CONTAINERD_BIN [KUBERNETES]
+#                                                    prints the layers, topmost first, as an overlayfs `lowerdir`
 #   layers.sh image NAME TREE ARCHIVE [ENTRYPOINT]   packs a folder as an OCI archive; ENTRYPOINT is '"a","b"'
 #                                                    IMAGE_CONFIG may hold the whole `config` object as JSON
 #
-# The layers are a Debian tree, the Kubernetes programs and images (from conda-forge), and an etcd image made from the
-# programs in ETCD_BIN. No container registry is needed.
+# The layers are a Debian tree, the containerd in CONTAINERD_BIN, the Kubernetes programs and images (from conda-forge), and
+# an etcd image made from the programs in ETCD_BIN. No public container registry is needed.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 # Raise this number when the content of a layer changes, so that cached layers are rebuilt.
@@ -122,6 +123,17 @@ END
   mv "$new" "$KIT"
 }
 
+build_runtime() { # CONTAINERD_BIN
+  local new=$RUNTIME.new
+  rm -rf "$new"; install -D -t "$new/usr/bin" "$1"/{containerd,containerd-shim-runc-v2,ctr}
+  # The workstation is the mirror of every registry. The images in /opt/registry can only be pulled.
+  printf '[host."http://10.77.0.1:5000"]\n  capabilities = ["pull", "resolve"]\n' | put "$new/etc/containerd/certs.d/_default/hosts.toml"
+  mkdir -p "$new/opt/registry"; empty_tree
+  add_program "$TREE" "$DEBIAN/usr/sbin/haproxy" /usr/local/sbin/haproxy
+  image docker.io/library/haproxy:2 "$TREE" "$new/opt/registry/haproxy.tar"
+  rm -rf "$TREE"; mv "$new" "$RUNTIME"
+}
+
 build_etcd() { # ETCD_BIN VERSION
   local new=$ETCD.new each
   rm -rf "$new"; mkdir -p "$new/opt/images"; empty_tree
@@ -133,14 +145,16 @@ build_etcd() { # ETCD_BIN VERSION
 
 build() {
   local version
-  KUBERNETES=${3:-1.34}; CACHE=$1/layers-$GENERATION; TREE=$CACHE/tree
+  KUBERNETES=${4:-1.34}; CACHE=$1/layers-$GENERATION; TREE=$CACHE/tree
   version=$("$2/etcd" --version | sed -n 's/^etcd Version: //p')
   DEBIAN=$CACHE/debian; KIT=$CACHE/kubernetes-$KUBERNETES; ETCD=$CACHE/etcd-$version
+  RUNTIME=$CACHE/containerd-$("$3/containerd" --version | grep -oE '[0-9]+(\.[0-9]+){2}' | head -n 1)
   mkdir -p "$CACHE"; exec 9>"$CACHE/lock"; flock 9
   [ -d "$DEBIAN" ] || { say "building the Debian tree (once, a few minutes)"; build_debian; }
   [ -d "$KIT" ] || { say "building the Kubernetes $KUBERNETES images (once, a few minutes)"; build_kubernetes; }
+  [ -d "$RUNTIME" ] || build_runtime "$3"
   [ -d "$ETCD" ] || build_etcd "$2" "$version"
-  echo "$ETCD:$KIT:$DEBIAN"
+  echo "$ETCD:$KIT:$RUNTIME:$DEBIAN"
 }
 
 case ${1:-} in

@@ -5,6 +5,7 @@ import {
   getToolCacheFolder,
   CommandFailedError,
   type EtcdVersion,
+  provideTool,
   requireEtcd,
   run,
 } from '@etcd-kloset/testing';
@@ -73,6 +74,11 @@ export class Host {
   async bootBlank(): Promise<void> {
     await this.#hosts.control(['blank', this.name]);
   }
+
+  /** Like {@link bootBlank}, but the host must pull its images: see `startRegistry`. */
+  async bootWithoutImages(): Promise<void> {
+    await this.#hosts.control(['bare', this.name]);
+  }
 }
 
 /** An isolated network of hosts. It is removed when this process ends, even if the process is killed. */
@@ -138,7 +144,7 @@ export class Hosts {
 
 /**
  * @param kubernetes a minor version. Default: that of `hosts/layers.sh`.
- * @returns the folders of the layers, separated by colons: etcd's image, Kubernetes and Debian
+ * @returns the folders of the layers, separated by colons: etcd's image, Kubernetes, containerd and Debian
  */
 export async function buildLayers(etcd: EtcdVersion, kubernetes = ''): Promise<string> {
   await requireMachineSupport();
@@ -147,6 +153,7 @@ export async function buildLayers(etcd: EtcdVersion, kubernetes = ''): Promise<s
     'build',
     CLUSTER_CACHE,
     programs,
+    path.dirname((await provideTool('containerd')).programs['containerd']!),
     kubernetes,
   ]);
   return stdout.trim();

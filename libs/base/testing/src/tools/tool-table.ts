@@ -294,6 +294,22 @@ export const TOOLS = {
     ],
     howToGetIt: 'Install Go.',
   },
+  // The runtime of the test hosts. Version 2.2 changed how images are mounted, and Debian and conda-forge have none as new.
+  containerd: {
+    programs: ['containerd', 'containerd-shim-runc-v2', 'ctr'],
+    sources: [
+      {
+        kind: 'go',
+        folder: getVersionPinFolder('containerd'),
+        packages: {
+          containerd: 'github.com/containerd/containerd/v2/cmd/containerd',
+          'containerd-shim-runc-v2': 'github.com/containerd/containerd/v2/cmd/containerd-shim-runc-v2',
+          ctr: 'github.com/containerd/containerd/v2/cmd/ctr',
+        },
+      },
+    ],
+    howToGetIt: 'Install Go.',
+  },
   // Microsoft's Azure Blob Storage emulator.
   azurite: {
     programs: ['azurite-blob'],
