@@ -35,7 +35,7 @@ export function markMountedFiles(files: readonly AttachedFile[]): AttachedFile[]
 }
 
 /** A static pod that is neither etcd nor a part of Kubernetes, such as a load balancer. */
-export interface OtherPod {
+interface OtherPod {
   /** The file name in the kubelet's folder. */
   readonly manifest: string;
   /** The configuration that it mounts, and of which the backup has no file. */

@@ -14,7 +14,7 @@ const MAX_TOTAL_BYTES = 16_000_000;
 /** Each attachment is an object in the store, and a row in the record of every snapshot. */
 const MAX_FILES = 500;
 
-export interface LeftOutPath {
+interface LeftOutPath {
   readonly name: string;
   readonly reason: string;
 }
@@ -63,14 +63,17 @@ export async function readConfigurationFolders(
   }
 
   for (const [name, ancestors] of queue) {
-    const reason = await visit(name, ancestors).catch(({ code }: NodeJS.ErrnoException) =>
-      code === 'ENOENT'
-        ? 'it does not exist, or this process cannot see it'
-        : `it cannot be read (${code ?? 'unknown error'})`,
-    );
+    const reason = await visit(name, ancestors).catch(describeReadError);
     if (reason !== undefined) leftOut.push({ name, reason });
   }
   return { files, leftOut };
+}
+
+function describeReadError(error: unknown): string {
+  const { code = 'unknown error' } = error as NodeJS.ErrnoException;
+  return code === 'ENOENT'
+    ? 'it does not exist, or this process cannot see it'
+    : `it cannot be read (${code})`;
 }
 
 /** Returns the target's name if `name` is a symlink to a file in the same folder. */
