@@ -1,4 +1,5 @@
 /* Everything that exists in one history: two etcd clusters, three stores, their keys, and the running processes. */
+import { hash } from 'node:crypto';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import {
   type Cluster,
@@ -30,6 +31,9 @@ export const FIRST_EXTENDED_SEED = 5_000_000;
 
 /** Two of three histories from this seed on have a stored policy. */
 export const FIRST_POLICY_SEED = 2_000_000_000;
+
+/** The simulation passes its keys directly, so the key file is a placeholder that only matches the digest in its name. */
+const KEY_FILE = { name: `keys/owner-${hash('sha256', 'key').slice(0, 16)}.age`, bytes: Buffer.from('key') };
 
 export type StoreName = 'primary' | 'copy' | 'reencrypted';
 
@@ -138,11 +142,7 @@ export class World {
   async createStores(): Promise<void> {
     for (const each of Object.values(this.stores)) {
       each.storage.onPut = (object) => this.inventory.record(this, each, object);
-      const store = await this.instantly(() =>
-        createStore(each.storage, each.keys.bundle.store, [
-          { name: 'keys/owner-0000000000000000.age', bytes: Buffer.from('key') },
-        ]),
-      );
+      const store = await this.instantly(() => createStore(each.storage, each.keys.bundle.store, [KEY_FILE]));
       // Like the command line, the simulation reads an older version if the current one is damaged.
       each.store = { ...store, onRecovered: () => undefined };
     }

@@ -225,8 +225,8 @@ export async function writeBackRootFiles(
 
 /**
  * Finds the root file copies in a cluster's folder that can be deleted. A copy is obsolete only if two newer
- * copies belong to this store and contain all of its key files, so forged copies cannot displace genuine
- * ones.
+ * copies belong to this store and contain every current key file that any copy has, so forged copies cannot
+ * displace genuine ones.
  *
  * @returns their object names
  */
@@ -242,19 +242,21 @@ export async function findObsoleteRootCopies(
   const listedFiles = await listRootFiles(store.storage, signal);
   const keyFiles = listedFiles.filter(({ name }) => name.startsWith(KEYS_PREFIX));
   const currentKeyFileNames = withoutRemovedKeyFiles(keyFiles.map(({ name }) => stripKeysPrefix(name)));
-  let completeCopyCount = 0;
-  for (const [index, name] of copyNamesNewestFirst.entries()) {
-    const copy =
-      currentKeyFileNames.length === 0 ? undefined : await readRootCopy(store.storage, name, signal);
-    const belongsToThisStore = copy?.storeFile.store === store.id;
-    if (
-      belongsToThisStore &&
-      currentKeyFileNames.every((keyFileName) => copy.files.has(KEYS_PREFIX + keyFileName))
-    )
-      completeCopyCount++;
-    if (completeCopyCount === 2) return copyNamesNewestFirst.slice(index + 1);
+  const keyFilesByCopy: string[][] = [];
+  for (const name of copyNamesNewestFirst) {
+    const copy = await readRootCopy(store.storage, name, signal);
+    keyFilesByCopy.push(
+      copy?.storeFile.store === store.id
+        ? currentKeyFileNames.filter((keyFileName) => copy.files.has(KEYS_PREFIX + keyFileName))
+        : [],
+    );
   }
-  return [];
+  // No copy has a key file that was damaged from the start, so it must not keep every copy for ever.
+  const copiedCount = new Set(keyFilesByCopy.flat()).size;
+  const [, secondCompleteIndex] = keyFilesByCopy.flatMap(({ length }, index) =>
+    length > 0 && length === copiedCount ? index : [],
+  );
+  return secondCompleteIndex === undefined ? [] : copyNamesNewestFirst.slice(secondCompleteIndex + 1);
 }
 
 /**

@@ -180,6 +180,13 @@ describe('kloset.json and the key files', () => {
     expect(await findObsoleteRootCopies(place, (await listClusterObjects(place)).roots)).toHaveLength(3);
   });
 
+  it('have copies that become obsolete although a damaged key file is in none of them', async () => {
+    await test.storage.put(`${KEYS_PREFIX}bob-0000000000000000.age`, Buffer.from('damaged'));
+    for (let week = 0; week < 5; week++) await backUp('prod', new Date(Date.now() + week * 8 * DAY_MS));
+    const place = { store: test.store, id: idFor('prod') };
+    expect(await findObsoleteRootCopies(place, (await listClusterObjects(place)).roots)).toHaveLength(3);
+  });
+
   it('are reported as lost if only those of a key rotation remain, even corrupt ones', async () => {
     const ownerKeyFiles = (await names()).filter((name) => name.startsWith(KEYS_PREFIX));
     await rotateKeys(test.store, test.bundle);
