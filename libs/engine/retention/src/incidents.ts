@@ -9,15 +9,14 @@ import {
   buildNewClusterIncidentId,
   type Confirmation,
   findKeyLosses,
-  isLossOfMostKeys,
   type KeyLoss,
-  MASS_DELETION_LOOKBACK_MS,
   parseIdTime,
   type RoutineDeletions,
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { type Decisions, type History, isDatedAfter } from './history.ts';
 import { type Incident, type Suspicion } from './incident.ts';
+import { buildKeyLossId, isKeyLossConfirmed } from './same-incident.ts';
 import { buildViolation, findViolations, selectSnapshotsOfNewCluster } from './violations.ts';
 
 /** Returns the incidents that have not been released, oldest first. */
@@ -116,7 +115,7 @@ function describeKeyLoss(loss: KeyLoss, summaries: readonly SnapshotSummary[]): 
   const earlier = before.id === after.id ? 'the restored cluster' : `${before.id}, the one before it,`;
   return [
     {
-      id: `key-loss/${after.id}`,
+      id: buildKeyLossId(loss),
       kind: 'key-loss',
       time: parseIdTime(after.id),
       message: `${after.id} has ${keysAfter} keys; ${earlier} had ${keysBefore}`,
@@ -126,37 +125,6 @@ function describeKeyLoss(loss: KeyLoss, summaries: readonly SnapshotSummary[]): 
       isConfirmedBy: (ids) => isKeyLossConfirmed(loss, ids),
     },
   ];
-}
-
-/**
- * Retention and replication leave other snapshots around a loss, and an operator may confirm a mass deletion before any
- * snapshot shows it. Each of those is the same incident under another id.
- */
-function isKeyLossConfirmed(
-  { before, after, keysBefore, keysAfter }: KeyLoss,
-  ids: readonly string[],
-): boolean {
-  const deletedByRevision = new Map<number, number>();
-  for (const id of ids) {
-    const [kind, subject = '', revision, extent = ''] = id.split('/');
-    if (kind === 'key-loss' && before.id < subject && subject <= after.id) return true;
-    if (kind === 'new-cluster' && before.id <= subject && subject < after.id) return true;
-    const sinceMs = Date.parse(`${subject}Z`);
-    if (
-      kind === 'deletion' &&
-      Number(revision) < after.revision &&
-      sinceMs >= Date.parse(before.time) - MASS_DELETION_LOOKBACK_MS &&
-      sinceMs <= Date.parse(after.time)
-    )
-      deletedByRevision.set(
-        Number(revision),
-        Math.max(deletedByRevision.get(Number(revision)) ?? 0, Number(extent.split('#')[1] ?? Infinity)),
-      );
-  }
-  const deleted = [...deletedByRevision.values()].reduce((sum, count) => sum + count, 0);
-  return (
-    deleted > 0 && !isLossOfMostKeys({ keysBefore: keysBefore - deleted, keysAfter }, before.keys, after.keys)
-  );
 }
 
 /** A backup refuses to run with a clock that differs from the store's, so such a snapshot was not stored by one. */

@@ -25,6 +25,7 @@ export {
   reviewHistory,
   listAcceptableIncidentIds,
 } from './review.ts';
+export { isDeletionConfirmedAsKeyLoss, type KeyLossSpan } from './same-incident.ts';
 export { applySettlement, planSettlement, type Settlement } from './settle-violations.ts';
 export { KEY_NAMES, VIOLATION_ADVICE } from './violations.ts';
 export { OVERRIDE_ENTRY } from './overrides.ts';

@@ -41,7 +41,6 @@ import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
 import {
   type ClusterEvidence,
   countsTowardsRpo,
-  type MassDeletionEvidence,
   type Readiness,
   toSnapshotEvidence,
 } from './problems/evidence.ts';
@@ -102,7 +101,13 @@ export interface StoredEvidence extends LockEvidence {
   readonly lastLoggedDeletion?: ReturnType<typeof toMassDeletionReport> | undefined;
   readonly operations?: Pick<
     ClusterEvidence,
-    'massDeletions' | 'acknowledged' | 'holds' | 'policyViolations' | 'tampering' | 'hostFilesProblem'
+    | 'massDeletions'
+    | 'keyLosses'
+    | 'acknowledged'
+    | 'holds'
+    | 'policyViolations'
+    | 'tampering'
+    | 'hostFilesProblem'
   >;
 }
 
@@ -167,7 +172,7 @@ export async function readStoredEvidence(
   });
   const { policy, layers, history } = stored;
   const deletionPolicy = chooseMassDeletionPolicy(policy, options);
-  const { massDeletions, lastLoggedDeletion } = await readOpenMassDeletions(
+  const { massDeletions, keyLosses, lastLoggedDeletion } = await readOpenMassDeletions(
     cluster,
     intactSnapshots,
     hasChangeLog,
@@ -218,6 +223,7 @@ export async function readStoredEvidence(
       policyViolations: incidents.filter(({ isViolation }) => isViolation).map(({ message }) => message),
       hostFilesProblem: findHostFilesProblem(newestSnapshot, intactSnapshots.findLast(hasHostFiles)),
       massDeletions,
+      keyLosses,
       tampering: await readTamperingEvidence(
         cluster,
         {
@@ -246,7 +252,9 @@ async function readOpenMassDeletions(
   hasChangeLog: boolean,
   now: Date,
   policy: MassDeletionPolicy,
-): Promise<{ massDeletions: MassDeletionEvidence[] } & Pick<StoredEvidence, 'lastLoggedDeletion'>> {
+): Promise<
+  Pick<ClusterEvidence, 'massDeletions' | 'keyLosses'> & Pick<StoredEvidence, 'lastLoggedDeletion'>
+> {
   const openSinceMs = +now - MASS_DELETION_OPEN_MS;
   const losses = findKeyLosses(snapshots, policy).filter(({ after }) => Date.parse(after.time) > openSinceMs);
   // A logged deletion that has expired still explains the loss in the next snapshot.
@@ -257,6 +265,10 @@ async function readOpenMassDeletions(
   const recent = logged.filter(({ until }) => Date.parse(until) > openSinceMs);
   return {
     massDeletions: [...recent, ...listUnloggedDeletions(losses, logged)],
+    keyLosses: losses.map(({ before, after }) => ({
+      before: { id: before.id, time: before.time },
+      after: { id: after.id, time: after.time },
+    })),
     lastLoggedDeletion: recent.at(-1),
   };
 }

@@ -1,7 +1,7 @@
 /* The rules that detect the problems of one cluster. The rules for its snapshots are in backup-findings.ts. */
 import { formatTime } from '@etcd-kloset/errors';
-import { DEFAULT_MASS_DELETION_THRESHOLDS, OTHER_KEYS, parseIdTime, SKEW_MS } from '@etcd-kloset/kloset';
-import { DAY_MS, formatDuration, MINUTE_MS } from '@etcd-kloset/timing';
+import { DEFAULT_MASS_DELETION_THRESHOLDS, OTHER_KEYS, SKEW_MS } from '@etcd-kloset/kloset';
+import { DAY_MS, formatDuration } from '@etcd-kloset/timing';
 import { findBackupProblems } from './backup-findings.ts';
 import {
   type ClusterEvidence,
@@ -141,19 +141,6 @@ export function isAcknowledged(token: string, acknowledgedTokens: readonly strin
     const [acknowledgedSubject, acknowledgedCount = Infinity] = each.split('#');
     const keysDeletedSinceAck = Number(keyCount) - Number(acknowledgedCount);
     return acknowledgedSubject === subject && keysDeletedSinceAck < minFurtherKeys;
-  });
-}
-
-/** Whether an operator has accepted a snapshot that shows the deletion as a loss of keys. That is the same incident. */
-export function isAcceptedAsKeyLoss(
-  { since, until = since }: MassDeletionEvidence,
-  confirmedIds: readonly string[] = [],
-): boolean {
-  return confirmedIds.some((id) => {
-    const [kind, snapshot = ''] = id.split('/');
-    const takenAtMs = kind === 'key-loss' ? +parseIdTime(snapshot) : NaN;
-    // The change log counts deletions by the minute.
-    return Date.parse(since) <= takenAtMs && Date.parse(until) <= takenAtMs + MINUTE_MS;
   });
 }
 

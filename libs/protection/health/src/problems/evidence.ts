@@ -1,5 +1,5 @@
 import { type DatabaseUsage, isIntactDecodedImport, type SnapshotSummary } from '@etcd-kloset/kloset';
-import { type Hold } from '@etcd-kloset/retention';
+import { type Hold, type KeyLossSpan } from '@etcd-kloset/retention';
 import { type HostFilesProblem } from './host-files.ts';
 import { type ProblemCode } from './problem-kinds.ts';
 import { type Problem } from './problem.ts';
@@ -66,6 +66,8 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   /** Set if continuous backup is expected. */
   readonly follower?: FollowerEvidence | undefined;
   readonly massDeletions?: readonly MassDeletionEvidence[] | undefined;
+  /** The recent losses of keys that the snapshots show. */
+  readonly keyLosses?: readonly KeyLossSpan[] | undefined;
   /** The tokens of the problems that an operator has acknowledged. */
   readonly acknowledged?: readonly string[] | undefined;
   /** When the client certificate expires. Default: the expiry recorded in the latest snapshot. */

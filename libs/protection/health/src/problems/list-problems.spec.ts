@@ -330,6 +330,22 @@ describe('a mass deletion', () => {
     expect(deriveWith({ until: at(1) })).toEqual([]);
   });
 
+  it('stays open when a later, separate loss of keys is accepted', () => {
+    const after = { id: '20260501t050000000z-00000000', time: at(300) };
+    const deriveWith = (before: typeof after): string[] =>
+      derive(309, [
+        cluster('a', 309, {
+          massDeletions: [deletion],
+          keyLosses: [{ before, after }],
+          acknowledged: [`key-loss/${after.id}`],
+        }),
+      ]);
+    expect(deriveWith({ id: '20260501t040000000z-00000000', time: at(240) })).toEqual([
+      'etcd.mass-deletion a',
+    ]);
+    expect(deriveWith({ id: '20260501t000000000z-00000000', time: at(0) })).toEqual([]);
+  });
+
   it('closes after a day', () => {
     expect(derive(1441, [cluster('a', 1441, { massDeletions: [deletion] })])).toEqual([]);
   });

@@ -7,12 +7,8 @@
  * - A problem keeps its id and its start time for as long as it is open.
  * - The function is pure. Without the previous list, it derives what the evidence alone shows.
  */
-import {
-  findClusterProblems,
-  isAcceptedAsKeyLoss,
-  isAcknowledged,
-  MASS_DELETION_OPEN_MS,
-} from './cluster-findings.ts';
+import { isDeletionConfirmedAsKeyLoss } from '@etcd-kloset/retention';
+import { findClusterProblems, isAcknowledged, MASS_DELETION_OPEN_MS } from './cluster-findings.ts';
 import { type ClusterEvidence, type Evidence } from './evidence.ts';
 import { findServiceProblems, findStoreProblems } from './installation-findings.ts';
 import { type Candidate, linkProblemsToCauses } from './link-causes.ts';
@@ -239,6 +235,10 @@ function isClosed(problem: Problem, cluster: ClusterEvidence | undefined, now: D
   const deletion = cluster?.massDeletions?.findLast(
     ({ revisionBefore }) => buildProblemId(code, place, String(revisionBefore)) === problem.id,
   );
-  if (deletion !== undefined && isAcceptedAsKeyLoss(deletion, cluster?.acknowledged)) return true;
+  if (
+    deletion !== undefined &&
+    isDeletionConfirmedAsKeyLoss(deletion, cluster?.acknowledged, cluster?.keyLosses)
+  )
+    return true;
   return deletion?.isRestored === true || +now - Date.parse(since) > MASS_DELETION_OPEN_MS;
 }
