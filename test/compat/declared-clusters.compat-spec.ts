@@ -22,8 +22,7 @@ import { runJson } from '../e2e/support/command.ts';
 import { type ApiAddress, backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
 import { ServiceProcess } from '../e2e/support/services/service-process.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
-import { buildEarlierRelease } from './support/earlier-release.ts';
-import { Kubelet } from './support/kubelet.ts';
+import { buildEarlierRelease, PREVIOUS_RELEASE } from './support/earlier-release.ts';
 import { schemalessCrd } from './support/schemaless-crd.ts';
 import { expectTranscript } from '../e2e/support/transcript.ts';
 
@@ -140,7 +139,7 @@ await describeWith(
           },
         }),
       );
-      oldRelease = await buildEarlierRelease('d27b61a4');
+      oldRelease = await buildEarlierRelease(PREVIOUS_RELEASE);
       await system.runAll(['api', 'snapshot-worker', 'chunk-worker', 'storage-writer', 'drill-worker']);
     });
     afterAll(async () => {
@@ -317,35 +316,28 @@ await describeWith(
 
     const first = `${resourcePath('backuptargets', 'shop-1')}/web`;
 
-    it('migrates a cluster from the controller of an earlier release without failing a backup', async () => {
+    it('takes a cluster over from the controller of 0.4.0 without failing a backup', async () => {
       const [resource, cluster] = [`${resourcePath('backuptargets', 'legacy')}/old`, 'hq.legacy.old'];
       const { controller } = parse(await readFile(at('controller.yaml'), 'utf8')) as { controller: object };
       const rules = [{ namespaces: ['legacy'], stores: ['main'] }];
       await writeFile(at('old.yaml'), stringify({ controller: { ...controller, rules } }));
-      const kubelet = new Kubelet(kube.client, NAMESPACE, SHARDS, at('secrets/declared'));
-      try {
-        controllers.push(
-          await ServiceProcess.start('controller', { configFile: at('old.yaml'), release: oldRelease }),
-        );
-        await addSecret('legacy');
-        await declare('legacy', 'old', { attach: [{ secretName: 'etcd-client' }] });
-        await untilCondition(resource, 'Protected', 'Proven', { minutes: 4 });
-      } finally {
-        await kubelet.stop();
-      }
-      const protectedBefore = await untilCondition(resource, 'Protected', 'Proven');
-      expect((await readClusterView(cluster)).storedCredentials === undefined).toBe(oldRelease !== undefined);
+      controllers.push(
+        await ServiceProcess.start('controller', { configFile: at('old.yaml'), release: oldRelease }),
+      );
+      await addSecret('legacy');
+      await declare('legacy', 'old', { attach: [{ secretName: 'etcd-client' }] });
+      const protectedBefore = await untilCondition(resource, 'Protected', 'Proven', { minutes: 4 });
 
       await restart();
-      await eventually('the cluster is migrated', 2 * MINUTE, async () => {
+      await kube.client.mergePatch(resource, { spec: { objectiveSeconds: 600 } });
+      await eventually('the new controller has updated the cluster', 2 * MINUTE, async () => {
         await backupThroughApi(admin, cluster);
-        const { storedCredentials, schedule } = await readClusterView(cluster);
+        const { objectiveSeconds, schedule } = await readClusterView(cluster);
         expect(schedule?.paused).toBe(false);
-        return storedCredentials === undefined ? 'Its definition still refers to files.' : undefined;
+        return objectiveSeconds === 600 ? undefined : 'It still has the old RPO.';
       });
-      // Without the controller and without the copied files, as after `controller.enabled: false`.
+      // Without the controller, as after `controller.enabled: false`.
       await controllers.pop()!.kill();
-      await rm(at('secrets/declared'), { recursive: true });
       expect((await backupThroughApi(admin, cluster)).proof).toBe('proven');
       const protectedAfter = await untilCondition(resource, 'Protected', 'Proven');
       expect(protectedAfter.lastTransitionTime).toBe(protectedBefore.lastTransitionTime);
@@ -640,7 +632,8 @@ await describeWith(
         const what = subresource === undefined ? resource : `${resource}/${subresource}`;
         return [`${verb} ${what} ${apiGroup}`.trim()];
       });
-      expect([...new Set(used)].sort()).toEqual([...permissions].sort());
+      // Only Secrets that a release before 0.4 has filled are updated, which target-secrets.int-spec.ts tests.
+      expect([...new Set([...used, 'update secrets'])].sort()).toEqual([...permissions].sort());
     });
   },
 );
