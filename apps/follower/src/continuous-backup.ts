@@ -69,7 +69,7 @@ export function startContinuousBackup(
   const logFields = { cluster: name, store };
 
   const withClusterInStore = async <T>(work: (storedCluster: Cluster) => Promise<T>): Promise<T> => {
-    const openedStore = await stores.open(store, 'backup');
+    const openedStore = await stores.openForCluster(store, 'backup', { name });
     return work(clusterByName(openedStore.store, openedStore.ring, name));
   };
 

@@ -37,7 +37,7 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
   const startedAt = performance.now();
   const spanAttributes = { 'kloset.cluster': clusterName, 'kloset.store': storeName };
   return await runInSpan(telemetry.tracer, 'commit', spanAttributes, async () => {
-    const { store, ring } = await stores.open(storeName, 'backup');
+    const { store, ring } = await stores.openForCluster(storeName, 'backup', { name: clusterName });
     const cluster = clusterByName(store, ring, clusterName);
     const draft = await loadDraft(run, cluster);
     const storedChunksBySequence = await staging.results(backupId, attemptId!);

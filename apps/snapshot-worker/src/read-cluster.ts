@@ -12,9 +12,9 @@ import {
   resolveConnection,
   traceFanOutJob,
   runInSpan,
-  type OpenedStore,
   PlatformError,
   type RegisteredCluster,
+  type StoreOpenedForCluster,
 } from '@etcd-kloset/platform';
 import { stageDraft } from './commit-backup.ts';
 import { type BackupRun } from './context.ts';
@@ -33,7 +33,7 @@ export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSig
   const eventData = { backup: backupId, attempt: attemptId!, cluster, store };
   await emitOnce(redis, 'backup.started', eventData, { traceparent: getActiveTraceparent() });
   const definition = await readDefinitionFromStore(run);
-  const openedStore = await stores.open(store, 'backup');
+  const openedStore = await stores.openForCluster(store, 'backup', { name: cluster });
   const progressReporter = createProgressReporter(run);
   // Stops the listener for stored chunks when this step ends for any reason.
   const readStepController = new AbortController();
@@ -97,7 +97,7 @@ async function readDefinitionFromStore({ job, registry }: BackupRun): Promise<Re
 async function readClusterIntoDraft(
   run: BackupRun,
   definition: RegisteredCluster,
-  { store, ring }: OpenedStore,
+  { store, ring, overridesAddressLock }: StoreOpenedForCluster,
   progressReporter: ProgressReporter,
   signal: AbortSignal,
 ): Promise<SnapshotDraft> {
@@ -138,8 +138,9 @@ async function readClusterIntoDraft(
     progress: (currentProgress) => progressReporter.recordProgress(currentProgress),
     note: (sentence) => log.debug(sentence),
     warn,
+    // A storage writer has no key to read the policy, and must not take a lock period from Redis.
     makeSink:
-      job.data.sealsItself === true
+      job.data.sealsItself === true || overridesAddressLock
         ? (threads, cluster) => createInProcessSink(cluster, threads, progressReporter)
         : createStagingSinkFactory(run, progressReporter, signal),
   });

@@ -39,7 +39,7 @@ export async function extendDueLocks(
         storeTerms !== undefined || (policy?.lock !== undefined && (await usesObjectLocks(store)));
       if (!isLocked || !(await isDue('locks'))) continue;
       const { reason } = await runLockTask(
-        store,
+        (await stores.openForCluster(storeName, 'keep', cluster)).store,
         { ring, cluster: cluster.id, signal },
         (sentence) => log.warn(sentence, { store: storeName }),
         warn,

@@ -1,5 +1,10 @@
 import {
+  describeLongerLock,
+  getPolicyLock,
+  type KeyRing,
+  readPolicy,
   resolveClusterFolder,
+  selectClusters,
   type LockSurvey,
   type CountedNames,
   openStore,
@@ -29,20 +34,35 @@ export const locksList: Action<typeof locksListOptions> = async ({
     const ring = await openGivenKeyIfAny(store, 'read', keyOpeningContext);
     const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
     const lockSummary = await summarizeObjectLocks(store, { cluster, ring, signal });
+    const advice =
+      lockSummary.unlocked.count === 0
+        ? []
+        : formatLockAdvice(lockSummary.locked > 0, await hasLockPeriod(store, ring, cluster));
     report.answer({ store: storage.url, ...toLockSurveyDocument(lockSummary) }, () =>
-      [
-        ...formatLockSurvey(lockSummary, options.cluster),
-        ...(lockSummary.unlocked.count === 0 ? [] : [formatLockAdvice(lockSummary.locked > 0)]),
-      ].join('\n'),
+      [...formatLockSurvey(lockSummary, options.cluster), ...advice].join('\n'),
     );
     return hasNoMissingOrUnreadableObjects(lockSummary) && lockSummary.unlocked.count === 0 ? 0 : 1;
   });
 
-function formatLockAdvice(isAnyLocked: boolean): string {
+/** Whether the address or the policies give `locks extend` a period. Reading the bucket's default would need a test write. */
+async function hasLockPeriod(store: Store, ring: KeyRing | undefined, clusterId?: string): Promise<boolean> {
+  if (store.storage.lock?.requestedTerms !== undefined) return true;
+  const clusters = ring === undefined ? [] : await selectClusters(store, ring);
+  for (const cluster of clusters.filter(({ id }) => id === (clusterId ?? id)))
+    if (getPolicyLock(await readPolicy(cluster)) === undefined) return false;
+  return clusters.length > 0;
+}
+
+function formatLockAdvice(isAnyLocked: boolean, hasPeriod: boolean): string[] {
   const command = 'etcd-kloset locks extend';
-  return isAnyLocked
-    ? `to lock the remaining objects: ${command}`
-    : `to lock them, if the bucket has Object Lock (\`etcd-kloset check\` shows that): ${command}`;
+  return [
+    isAnyLocked
+      ? `to lock the remaining objects: ${command}`
+      : `to lock them, if the bucket has Object Lock (\`etcd-kloset check\` shows that): ${command}`,
+    ...(hasPeriod
+      ? []
+      : ['add --days if neither the bucket nor the policy has a lock period; reading the policy needs a key']),
+  ];
 }
 
 export const locksExtend: Action<typeof locksExtendOptions> = async ({
@@ -63,13 +83,17 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
       {
         days: options.days,
         getDefaultDays: () => requireBucketLockDays(store, signal),
-        ...((options.days !== undefined || options.yes === true) && {
-          async allowsLongerLock(days: number, policyDays: number) {
-            const plan = `The policy's lock period is ${formatCountWithNoun(policyDays, 'day')}. This locks the backups for ${days} days, and nobody can shorten a compliance lock.`;
-            await requireUserConfirmation({ options, report, ask }, plan, 'policy.not-agreed');
-            return true;
-          },
-        }),
+        async allowsLongerLock(days, policyDays) {
+          if (options.days === undefined && options.yes !== true) {
+            report.warn(describeLongerLock(days, policyDays));
+            // The result of the task is a new object too.
+            storage.lock!.requestTerms({ ...storage.lock!.requestedTerms!, days: policyDays });
+            return false;
+          }
+          const plan = `The policy's lock period is ${formatCountWithNoun(policyDays, 'day')}. This locks the backups for ${days} days, and nobody can shorten a compliance lock.`;
+          await requireUserConfirmation({ options, report, ask }, plan, 'policy.not-agreed');
+          return true;
+        },
         cluster,
         ring,
         signal,

@@ -100,7 +100,12 @@ export { buildConfiguredStorageOptions } from './stores/configured-storage.ts';
 export { FullStores } from './stores/full-stores.ts';
 export { type StoreOperation } from './stores/observed-storage.ts';
 export { storeTimeoutError } from './stores/pooled-store.ts';
-export { createStorePool, type OpenedStore, type StorePool } from './stores/store-pool.ts';
+export {
+  createStorePool,
+  type OpenedStore,
+  type StoreOpenedForCluster,
+  type StorePool,
+} from './stores/store-pool.ts';
 export { traceFanOutJob, withJobContext } from './telemetry/job-telemetry.ts';
 export { type Metrics, METRICS } from './telemetry/metrics.ts';
 export {

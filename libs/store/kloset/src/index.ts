@@ -580,7 +580,7 @@ export {
   readRejectedSnapshotIds,
 } from './policy/confirmations.ts';
 export { type ReadSummary, withSummaryCache } from './snapshots/summary-cache.ts';
-export { applyPolicyLock, describeLongerLock, getPolicyLock } from './locks/policy-lock.ts';
+export { applyPolicyLock, choosePolicyLock, describeLongerLock, getPolicyLock } from './locks/policy-lock.ts';
 export { readCopyTimes, withCopyTimes } from './key-management/copy-times.ts';
 export { listDeletedClusters } from './journal/deleted-clusters.ts';
 export { isSameVersion } from './store/listing-mirror.ts';

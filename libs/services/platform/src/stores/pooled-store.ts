@@ -1,4 +1,6 @@
 import {
+  choosePolicyLock,
+  clusterById,
   type DiskCacheOptions,
   type KeyRing,
   openStore,
@@ -8,24 +10,40 @@ import {
 import {
   redactUrl,
   describeEndpointOverride,
+  type LockTerms,
   openStorage,
   type Storage,
   withRetry,
 } from '@etcd-kloset/storage';
 import { describeError } from '@etcd-kloset/errors';
-import { withTimeout } from '@etcd-kloset/timing';
+import { HOUR_MS, withTimeout } from '@etcd-kloset/timing';
 import { type StoreConfig } from '../config/configuration.ts';
 import { PlatformError } from '../errors.ts';
 import { createObservedStorage } from './observed-storage.ts';
 import { createReopeningStorage } from './reopening-storage.ts';
 import { buildConfiguredStorageOptions } from './configured-storage.ts';
 import { StoreKeys } from './store-keys-and-credentials.ts';
-import { type OpenedStore, type StoreNeed, type StorePoolOptions } from './store-pool.ts';
+import {
+  type ClusterReference,
+  type OpenedStore,
+  type StoreNeed,
+  type StoreOpenedForCluster,
+  type StorePoolOptions,
+} from './store-pool.ts';
+
+/** The follower opens its store for every segment, and reading the policy takes several requests. */
+const POLICY_LOCK_CACHE_MS = HOUR_MS;
+
+type PooledStoreOptions = Omit<StorePoolOptions, 'stores'> & {
+  readonly giveUpAfterMs: number;
+  /** Replaces the lock in the store's address. */
+  readonly lockTerms?: LockTerms;
+};
 
 /** One store of the pool. */
 export class PooledStore {
   readonly config: StoreConfig;
-  readonly #giveUpAfterMs: number;
+  readonly #options: PooledStoreOptions;
   readonly #keys: StoreKeys;
   /** The storage without retries, for health checks. */
   readonly #storageWithoutRetries: Storage;
@@ -33,21 +51,16 @@ export class PooledStore {
   readonly #cache: DiskCacheOptions | undefined;
   readonly #reportedWarnings = new Set<string>();
   readonly #warn: (sentence: string) => void;
+  readonly #policyLocksByClusterId = new Map<string, { terms: LockTerms | undefined; readAtMs: number }>();
+  /** All clusters share a storage, so each other lock period needs a storage of its own. */
+  readonly #storesByLockTerms = new Map<string, PooledStore>();
   #opening: Promise<Store> | undefined;
   #probe: Promise<void> | undefined;
   /** The expected store id, from the configuration or the first opening. It must never change. */
   #expectedStoreId: string | undefined;
 
-  constructor(
-    config: StoreConfig,
-    {
-      giveUpAfterMs,
-      cache,
-      onRequest,
-      onRetry,
-      onWarning,
-    }: Omit<StorePoolOptions, 'stores'> & { readonly giveUpAfterMs: number },
-  ) {
+  constructor(config: StoreConfig, options: PooledStoreOptions) {
+    const { giveUpAfterMs, cache, onRequest, onRetry, onWarning } = options;
     const { name } = config;
     const warnOnce = (sentence: string): void => {
       if (this.#reportedWarnings.has(sentence)) return;
@@ -58,7 +71,7 @@ export class PooledStore {
     this.#cache = cache === undefined || config.kind === 'local' ? undefined : { ...cache, warn: warnOnce };
     this.config = config;
     this.#expectedStoreId = config.id;
-    this.#giveUpAfterMs = giveUpAfterMs;
+    this.#options = options;
     this.#keys = new StoreKeys(config, warnOnce);
     this.#storageWithoutRetries = createObservedStorage(
       createReopeningStorage(
@@ -94,6 +107,32 @@ export class PooledStore {
     return { config, store: { ...store, onRecovered: this.#warnRecovered }, ring, storage: store.storage };
   }
 
+  async openForCluster(purpose: StoreNeed, cluster: ClusterReference): Promise<StoreOpenedForCluster> {
+    const opened = await this.open(purpose);
+    const id = 'id' in cluster ? cluster.id : opened.ring.getClusterId(cluster.name);
+    const lockTerms = await this.#readPolicyLock(opened, id);
+    if (lockTerms === undefined) return { ...opened, overridesAddressLock: false };
+    const key = `${lockTerms.mode}:${lockTerms.days}`;
+    if (!this.#storesByLockTerms.has(key))
+      this.#storesByLockTerms.set(
+        key,
+        new PooledStore(
+          { ...this.config, id: opened.store.id },
+          { ...this.#options, lockTerms, onWarning: (_, sentence) => this.#warn(sentence) },
+        ),
+      );
+    const store = await this.#storesByLockTerms.get(key)!.openWithoutKey();
+    return { ...opened, store, storage: store.storage, overridesAddressLock: true };
+  }
+
+  async #readPolicyLock({ store, ring }: OpenedStore, clusterId: string): Promise<LockTerms | undefined> {
+    const known = this.#policyLocksByClusterId.get(clusterId);
+    if (known !== undefined && performance.now() - known.readAtMs < POLICY_LOCK_CACHE_MS) return known.terms;
+    const terms = await this.#withTimeout(choosePolicyLock(clusterById(store, ring, clusterId), this.#warn));
+    this.#policyLocksByClusterId.set(clusterId, { terms, readAtMs: performance.now() });
+    return terms;
+  }
+
   async openWithoutKey(): Promise<Store> {
     const openPromise = (this.#opening ??= this.#openStore(this.#storageWithRetries));
     try {
@@ -114,7 +153,9 @@ export class PooledStore {
   }
 
   async close(): Promise<void> {
-    await this.#storageWithRetries.close();
+    await Promise.all(
+      [this.#storageWithRetries, ...this.#storesByLockTerms.values()].map((each) => each.close()),
+    );
   }
 
   readonly #warnRecovered = ({ name, was: damageKind, version, modified }: RecoveredObject): void => {
@@ -138,6 +179,7 @@ export class PooledStore {
 
   async #openStorage(): Promise<Storage> {
     const storage = await openStorage(this.config.url, buildConfiguredStorageOptions(this.config));
+    if (this.#options.lockTerms !== undefined) storage.lock?.requestTerms(this.#options.lockTerms);
     if (this.#expectedStoreId === undefined) return storage;
     try {
       await this.#openStore(storage);
@@ -150,7 +192,9 @@ export class PooledStore {
 
   /** Adds a timeout, because a silent server or a lost mount would otherwise block forever. */
   #withTimeout<T>(work: Promise<T>): Promise<T> {
-    return withTimeout(work, this.#giveUpAfterMs * 2, (ms) => storeTimeoutError(this.config.name, ms));
+    return withTimeout(work, this.#options.giveUpAfterMs * 2, (ms) =>
+      storeTimeoutError(this.config.name, ms),
+    );
   }
 
   #storeReplacedError(actualId: string): PlatformError {

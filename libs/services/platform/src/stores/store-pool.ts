@@ -14,12 +14,19 @@ import { storeTimeoutError, PooledStore } from './pooled-store.ts';
  */
 export type StoreNeed = 'read' | 'backup' | 'keep' | 'decrypt';
 
+export type ClusterReference = { readonly name: string } | { readonly id: string };
+
 export interface OpenedStore {
   readonly config: StoreConfig;
   readonly store: Store;
   readonly ring: KeyRing;
   /** The same as `store.storage`. It retries temporary errors. */
   readonly storage: Storage;
+}
+
+export interface StoreOpenedForCluster extends OpenedStore {
+  /** Whether new objects get the lock period of the cluster's policy, because the address has none or a longer one. */
+  readonly overridesAddressLock: boolean;
 }
 
 interface StoreHealth {
@@ -46,6 +53,11 @@ export interface StorePool {
    * @throws PlatformError, StorageError; KlosetStoreError, such as `key.needs-owner`
    */
   open(name: string, purpose: StoreNeed): Promise<OpenedStore>;
+  /**
+   * Like {@link open}, for writing the objects of one cluster, whose policy may supply their lock period. A change of
+   * the period applies within an hour.
+   */
+  openForCluster(name: string, purpose: StoreNeed, cluster: ClusterReference): Promise<StoreOpenedForCluster>;
   /** Opens a store without any key, as the storage writer does. */
   openWithoutKey(name: string): Promise<Store>;
   /**
@@ -95,6 +107,7 @@ export function createStorePool(options: StorePoolOptions): StorePool {
     config: (name) => requireStore(name).config,
     hasKeyFor: (name, purpose) => requireStore(name).hasKeyFor(purpose),
     open: async (name, purpose) => requireStore(name).open(purpose),
+    openForCluster: async (name, purpose, cluster) => requireStore(name).openForCluster(purpose, cluster),
     loadKeyRingForReading: async (name) => requireStore(name).loadKeyRingForReading(),
     openWithoutKey: async (name) => requireStore(name).openWithoutKey(),
     checkHealth: async (name) => checkHealth(requireStore(name), healthTimeoutMs),

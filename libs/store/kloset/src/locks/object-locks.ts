@@ -252,6 +252,7 @@ export async function lockNeededObjects(
   const { signal, getDefaultDays } = options;
   const lock = requireLockSupport(storage);
   const now = options.now?.() ?? (await readStoreClock({ storage }));
+  const addressDays = lock.requestedTerms?.days;
   const before = createLockSurvey();
   const failed: CountedNames = { count: 0, names: [] };
   const totals = { days: 0, extended: 0, enough: 0, hasLockedForgotten: false };
@@ -284,22 +285,22 @@ export async function lockNeededObjects(
   await visitLocks({ storage }, decide, { ...options, now: () => now }, before, {
     async chooseDays(plan) {
       const policyDays = plan?.decision.policyLock?.days;
-      const requestedDays = options.days ?? Math.max(policyDays ?? 0, lock.requestedTerms?.days ?? 0);
+      const requestedDays = options.days ?? Math.max(policyDays ?? 0, addressDays ?? 0);
       const isRefused =
         policyDays !== undefined &&
         requestedDays > policyDays &&
         (await options.allowsLongerLock?.(requestedDays, policyDays)) === false;
       const statedDays = isRefused ? policyDays : requestedDays;
-      // The task's result is a new object too.
-      if (isRefused && lock.requestedTerms !== undefined)
-        lock.requestTerms({ ...lock.requestedTerms, days: policyDays });
       const days = statedDays > 0 ? statedDays : await getDefaultDaysOrRecordFailure(plan?.id);
       if (days === undefined) return undefined;
       totals.days = Math.max(totals.days, days);
       totals.hasLockedForgotten ||=
         plan !== undefined && plan.cluster === undefined && plan.listing.markers.forgotten.length > 0;
       // The backups after this run have only their first lock.
-      noteExpiry(plan?.id, +now + (lock.requestedTerms?.days ?? days) * 86_400_000);
+      noteExpiry(
+        plan?.id,
+        +now + (isRefused ? Math.min(addressDays ?? days, days) : (addressDays ?? days)) * 86_400_000,
+      );
       return days;
     },
     async visit({ name, info, isUnreadable }, state, { minimum, renewUntil }, cluster, defaultMode) {

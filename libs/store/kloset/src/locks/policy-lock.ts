@@ -14,29 +14,40 @@ export function getPolicyLock({ layers, policy }: StoredPolicy): LockTerms | und
   return (layers.owner ?? policy)?.lock;
 }
 
+/** Makes a storage lock all its new objects as {@link choosePolicyLock} says. @throws StorageError */
+export async function applyPolicyLock(cluster: Cluster, warn: (sentence: string) => void): Promise<void> {
+  const terms = await choosePolicyLock(cluster, warn);
+  if (terms !== undefined) cluster.store.storage.lock!.requestTerms(terms);
+}
+
 /**
- * Makes a storage lock its new objects for the period of a cluster's policy, if its address has no period or a longer one.
+ * Returns the period of a cluster's policy, if the store's address has no period or a longer one.
  * A replica has the policy of its source, so a cluster that is not locked in this store stays unlocked.
  *
+ * @returns undefined if the address applies
  * @throws StorageError
  */
-export async function applyPolicyLock(cluster: Cluster, warn: (sentence: string) => void): Promise<void> {
+export async function choosePolicyLock(
+  cluster: Cluster,
+  warn: (sentence: string) => void,
+): Promise<LockTerms | undefined> {
   const { lock } = cluster.store.storage;
-  if (lock === undefined) return;
+  if (lock === undefined) return undefined;
   const { requestedTerms } = lock;
   // The witnesses name the policy's entries, which saves a listing of the whole journal.
   const ids = (await ignoreObjectError(listWitnessedPolicyIds(cluster))) ?? [];
-  if (ids.length === 0) return;
-  if (requestedTerms === undefined && (await readInheritedLock(cluster)) === undefined) return;
+  if (ids.length === 0) return undefined;
+  if (requestedTerms === undefined && (await readInheritedLock(cluster)) === undefined) return undefined;
   const journal = ids.flatMap(
     (id) =>
       toJournalObject({ name: journalPrefix(cluster.id) + id, size: 0, modified: parseIdTime(id) }, false) ??
       [],
   );
   const terms = getPolicyLock(await readPolicy(cluster, journal));
-  if (terms === undefined || (requestedTerms !== undefined && requestedTerms.days <= terms.days)) return;
+  if (terms === undefined || (requestedTerms !== undefined && requestedTerms.days <= terms.days))
+    return undefined;
   if (requestedTerms !== undefined) warn(describeLongerLock(requestedTerms.days, terms.days));
-  lock.requestTerms({ mode: requestedTerms?.mode ?? terms.mode, days: terms.days });
+  return { mode: requestedTerms?.mode ?? terms.mode, days: terms.days };
 }
 
 export function describeLongerLock(addressDays: number, policyDays: number): string {
