@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { openStorage } from '@etcd-kloset/storage';
 import {
@@ -73,6 +74,29 @@ await describeWith(
     it('locks the backups for that period although the address has no lock=', async () => {
       for (const { id } of [await backUp(), await backUp()]) await expectLockPeriod(id, 30);
       expect(await runJson(['locks', 'extend', owner], env)).toMatchObject({ days: 30 });
+    });
+
+    it('advises a lock period only if `locks extend` would find none', async () => {
+      await runJson(['backup', owner, '--cluster', 'without-policy'], env);
+      const advise = async (...words: string[]): Promise<string> =>
+        (await runCommand(['locks', 'list', owner, '--cluster', 'without-policy', ...words], env)).stdout;
+      expect(await advise()).toMatch(/etcd-kloset locks extend\nadd --days/);
+      expect(await advise(withLock(30))).toMatch(/etcd-kloset locks extend\n$/);
+    });
+
+    it.each([
+      ['0', 0],
+      ['30d', 30 * DAY_MS],
+    ])('shows the lifetime of a backup with --keep-for %s', async (text, keepForMs) => {
+      const { id } = await backUp('--keep-for', text);
+      expect(await runJson(['show', id, writer], env)).toMatchObject({ keepForMs });
+    });
+
+    it('keeps a backup that is typed on a host of `setup` for a week, but not a scheduled one', async () => {
+      writeFileSync(path.join(folder, 'setup.json'), '{}');
+      const onHost = { ...env, ETCD_KLOSET_HOST_CONFIG: folder };
+      expect(await runJson(['backup', writer], onHost)).toMatchObject({ keepForMs: 7 * DAY_MS });
+      expect(await runJson(['backup', writer, '--scheduled'], onHost)).toMatchObject({ keepForMs: null });
     });
 
     it('locks for longer only with consent, and later backups get the period of the policy', async () => {

@@ -1,4 +1,4 @@
-import { type Loss, describeLoss, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type Loss, describeLoss, formatPolicyDuration, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { countKeysByPrefix, type KeyCounts } from '@etcd-kloset/inspect';
 import { listEncryptionKeyNotes } from '@etcd-kloset/restore';
 import { isStorageError } from '@etcd-kloset/storage';
@@ -76,7 +76,8 @@ function toSnapshotDetailsDocument(summary: SnapshotSummary, loss: Loss | undefi
 }
 
 function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined, keyCounts: Counts): string {
-  const { id, cluster, rows, bytes, chunks, stream, labels, attachments, warnings, tool, etcd } = summary;
+  const { id, cluster, rows, bytes, chunks, stream, labels, attachments, warnings, tool, etcd, keepForMs } =
+    summary;
   const sections = [
     [
       `snapshot ${id} of ${cluster}`,
@@ -95,6 +96,7 @@ function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined,
         ['proof', formatProof(summary)],
         ['permanently lost', loss && describeLoss(loss)],
         ['labels', Object.keys(labels).length === 0 ? undefined : formatLabels(labels)],
+        ['requested lifetime', keepForMs === undefined ? undefined : formatPolicyDuration(keepForMs)],
         [
           'alarms',
           etcd.alarms.map(({ memberId, alarm }) => `${alarm} of ${memberId}`).join(', ') || undefined,

@@ -17,7 +17,7 @@ import {
   withDefault,
   withFormerName,
 } from '../options/option.ts';
-import { parseLabel, parsePositiveDuration } from '../options/value-parsers.ts';
+import { parseDurationOrZero, parseLabel, parsePositiveDuration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const newClusterOption = confirmationFlag(
@@ -72,7 +72,7 @@ export const backupOptions = {
   keepFor: valueOption(
     'TIME',
     'keep this snapshot for so long, regardless of the retention rules (default: 7d on a host of `setup`)',
-    parsePositiveDuration,
+    parseDurationOrZero,
   ),
   scheduled: flagOption(
     'on a host of `setup`: apply the retention rules to this snapshot instead of --keep-for',

@@ -7,7 +7,13 @@ import {
   storeOption,
 } from '../options/shared-options.ts';
 import { confirmationFlag, flagOption, listOption, valueOption, withFormerName } from '../options/option.ts';
-import { duration, futureTime, parseKeepCount, parseLabel, parseTimeout } from '../options/value-parsers.ts';
+import {
+  futureTime,
+  parseDurationOrZero,
+  parseKeepCount,
+  parseLabel,
+  parseTimeout,
+} from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { keepPeriodOptions } from '../options/policy-options.ts';
 
@@ -23,7 +29,7 @@ const keepChangeLogOption = {
     valueOption(
       'TIME',
       'how long `prune` keeps the change log for point-in-time recovery; 0 deletes all of it (default: the stored policy, or 7d)',
-      (text) => (text === '0' ? 0 : duration(text)),
+      parseDurationOrZero,
     ),
   ),
 } as const;

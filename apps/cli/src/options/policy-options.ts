@@ -9,7 +9,7 @@ import {
   PERIODS,
 } from '@etcd-kloset/kloset/policy-settings';
 import { valueOption, withFormerName } from './option.ts';
-import { duration, parseKeepCount } from './value-parsers.ts';
+import { duration, parseDurationOrZero, parseKeepCount } from './value-parsers.ts';
 
 type DurationOption = ReturnType<typeof valueOption<number>>;
 type OptionsOf<Shape extends { option: string }> = {
@@ -35,9 +35,7 @@ export const policyDurationOptions = defineOptions(({ about, defaultMs }) =>
     ? valueOption('TIME', `${about}, or \`none\``, (text) => (text === 'none' ? Infinity : duration(text)), {
         commandLineOnly: true,
       })
-    : valueOption('TIME', `${about} (default: ${defaultMs / 86_400_000}d)`, (text) =>
-        text === '0' ? 0 : duration(text),
-      ),
+    : valueOption('TIME', `${about} (default: ${defaultMs / 86_400_000}d)`, parseDurationOrZero),
 ) as OptionsOf<{ option: string }>;
 
 export const limitOptions = defineOptions(({ statusHelp }) =>

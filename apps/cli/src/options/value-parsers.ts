@@ -7,6 +7,11 @@ import { parseDuration, parseFutureTime, parsePastTime } from '@etcd-kloset/timi
 
 export { parseDuration as duration, parseFutureTime as futureTime, parsePastTime as pastTime };
 
+/** Zero needs no unit. */
+export function parseDurationOrZero(text: string): number {
+  return text === '0' ? 0 : parseDuration(text);
+}
+
 export function parsePositiveDuration(text: string): number {
   const durationMs = parseDuration(text);
   if (durationMs < 1) throw new Error('is not a duration greater than zero');

@@ -34,6 +34,7 @@ export function toSnapshotDocument(summary: SnapshotSummary) {
     proofReason: summary.proofReason ?? null,
     durationMs: summary.durationMs,
     labels: summary.labels,
+    keepForMs: summary.keepForMs ?? null,
     etcd: {
       version: etcd.version ?? null,
       storageVersion: etcd.storageVersion ?? null,
