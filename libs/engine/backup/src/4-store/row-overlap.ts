@@ -93,7 +93,7 @@ export function hasNoUserData({ rows, buckets }: SnapshotSummary): boolean {
  * Whether a row is the one that a revision bump leaves. Any two databases that were bumped to the same revision have an
  * identical bump row.
  */
-function isRevisionBumpRow(rowFieldsU32: Uint32Array, rowIndex: number): boolean {
+export function isRevisionBumpRow(rowFieldsU32: Uint32Array, rowIndex: number): boolean {
   return rowFieldsU32[rowIndex * ROW_U32 + LENGTH] === REVISION_KEY_SIZE;
 }
 

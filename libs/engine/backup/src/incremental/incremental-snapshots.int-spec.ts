@@ -119,6 +119,36 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
     expect(problems).toEqual([]);
   });
 
+  it('is possible after each restore with a revision bump, before and after a compaction', async () => {
+    let { id } = await backUpFull();
+    for (const bumpRevision of [1000, 2000]) {
+      const file = path.join(test.folder, `bumped-${bumpRevision}.db`);
+      await restoreToFile(await openSnapshot(test.cluster.store, test.ring, id), file, { bumpRevision });
+      const restored = await RestoredEtcd.fromFile(tools, file);
+      try {
+        name = `${name}, restored`;
+        const backUpRestored = () => backUp({ connection: { endpoints: [restored.member.address] } });
+        await restored.client.put('/k/1', 'after the restore');
+        await restored.client.put('/k/2', 'after the restore');
+        const full = await backUpRestored();
+        for (const isCompacted of [false, true]) {
+          const revision = await restored.client.put('/k/3', 'changed');
+          await restored.client.put('/k/4', 'changed');
+          if (isCompacted) await restored.client.compact(revision, true);
+          const incremental = await backUpRestored();
+          expect(incremental).toMatchObject({
+            proof: 'proven',
+            basis: { full: full.id },
+            keys: { live: full.keys!.live },
+          });
+          id = incremental.id;
+        }
+      } finally {
+        await restored.stop();
+      }
+    }
+  });
+
   it('can be drafted, stored and committed by different workers', async () => {
     const full = await backUpFull();
     await client.put('/k/3', 'staged');

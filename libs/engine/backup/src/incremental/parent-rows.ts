@@ -13,6 +13,7 @@ import {
   SUB,
 } from '@etcd-kloset/mvcc';
 import { createEventLoopYielder } from '@etcd-kloset/snapshot-io';
+import { isRevisionBumpRow } from '../4-store/row-overlap.ts';
 import { encodeParentRowPosition } from '../4-store/store-decoded-rows.ts';
 import { FullSnapshotNeeded } from './fallback-errors.ts';
 
@@ -117,6 +118,7 @@ export async function loadAndClassifyParentRows(
   };
   const yieldIfDue = createEventLoopYielder(signal);
   let rowCount = 0;
+  let lastBumpRowIndex: number | undefined;
   for await (const parentRowBatch of iterateLiveRows(chunks, loadTable)) {
     await yieldIfDue();
     if (rowCount + parentRowBatch.count > parentRowCount) break;
@@ -137,12 +139,15 @@ export async function loadAndClassifyParentRows(
       batch.u32[u32Offset + LENGTH] = parentRowBatch.length[i]!;
       batch.u32[u32Offset + CRC] = parentRowBatch.crc[i]!;
       batch.u32[u32Offset + FLAGS] = parentRowBatch.tombstone[i]!;
+      if (isRevisionBumpRow(batch.u32, index)) lastBumpRowIndex = rowCount;
       const hashOffset = (u32Offset + HASH) * 4;
       for (let hashByteIndex = 0; hashByteIndex < 16; hashByteIndex++)
         batch.bytes[hashOffset + hashByteIndex] = parentRowBatch.hash[i * 16 + hashByteIndex]!;
     }
   }
   classifyRowsOfRevision(rowCount);
+  // etcd keeps the row of a revision bump as the live version of the empty key, which no listing can include.
+  if (lastBumpRowIndex !== undefined) rowStates[lastBumpRowIndex] = NEWEST;
   if (rowCount !== parentRowCount) throw new FullSnapshotNeeded(`snapshot ${id} is missing rows`);
   if (liveRevisionIndex < liveRevisions.length) throw keysNotInParentError(id);
   return { states: rowStates, mixedRowsByRevision: partlyLiveTxnRowsByRevision };
