@@ -2,8 +2,8 @@
 import { type ProtectionPolicy } from '@etcd-kloset/kloset';
 import { reviewHistory } from '@etcd-kloset/retention';
 import { noteRequestedBackup, pin, setPolicy } from '../operator.ts';
+import { countObjects, findGrowth, type ObjectCounts } from '../oracle/store-size.ts';
 import { scheduler } from '../runtime/scheduler.ts';
-import { type SimulatedStore } from '../world.ts';
 import { Installation, POLICY } from './installation.ts';
 import { DAY_MS, HOUR_MS, type Scenario, type Script, type SnapshotPoint } from './script.ts';
 
@@ -61,7 +61,8 @@ async function runYear(script: Script): Promise<void> {
   );
   const droppedSnapshots = new Set<SnapshotPoint>();
   let windowStartMs = 0;
-  let firstSizes: number[] = [];
+  let settled: ObjectCounts[] = [];
+  let afterLastDecision: ObjectCounts[] = [];
 
   await installation.setUp(policy);
   for (let day = 1; day <= DAYS; day++) {
@@ -93,23 +94,16 @@ async function runYear(script: Script): Promise<void> {
       }
       await installation.expectNoAlarm();
     }
-    if (day === QUIET_DAYS) firstSizes = [primary, stores.copy].map(countBackupObjects);
+    if (day === QUIET_DAYS) settled = [primary, stores.copy].map(countObjects);
+    // The first backup after a key rotation records the new epoch.
+    if (day === DAYS - QUIET_DAYS + 1) afterLastDecision = [primary, stores.copy].map(countObjects);
     if (policy.snapshotIntervalMs! < DAY_MS) {
       await scheduler.sleep(policy.snapshotIntervalMs!);
       snapshots.push(await script.backUp());
     }
   }
-  const sizes = [primary, stores.copy].map(countBackupObjects);
-  world.note(
-    `objects in the store and its replica: ${firstSizes.join(' and ')} at first, ${sizes.join(' and ')} in the end`,
-  );
-  script.expect(
-    sizes.every((size, index) => size <= 1.15 * firstSizes[index]!),
-    `the stores have grown from ${firstSizes.join(' and ')} to ${sizes.join(' and ')} objects`,
-  );
-}
-
-/** The journal is left out, because it keeps its records for longer than a year. */
-function countBackupObjects({ storage }: SimulatedStore): number {
-  return [...storage.history.values()].flat().filter(({ name }) => !name.startsWith('journal/')).length;
+  for (const [index, each] of [primary, stores.copy].entries()) {
+    const growth = findGrowth(countObjects(each), settled[index]!, afterLastDecision[index]!);
+    script.expect(growth.length === 0, `${each.name} has grown: ${growth.join(', ')}`);
+  }
 }
