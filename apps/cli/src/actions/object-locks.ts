@@ -61,7 +61,9 @@ function formatLockAdvice(isAnyLocked: boolean, hasPeriod: boolean): string[] {
       : `to lock them, if the bucket has Object Lock (\`etcd-kloset check\` shows that): ${command}`,
     ...(hasPeriod
       ? []
-      : ['add --days if neither the bucket nor the policy has a lock period; reading the policy needs a key']),
+      : [
+          'add --days if neither the bucket nor the policy has a lock period; reading the policy needs a key',
+        ]),
   ];
 }
 
