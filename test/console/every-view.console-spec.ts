@@ -112,7 +112,7 @@ await describeConsole('every page of the console', (fixture) => {
     const page = await fixture.open('adminKey');
     await goTo(page, 'clusters/tools/settings');
     await page.getByText('defined in the configuration file').waitFor();
-    await page.getByText('Keep 12 hourly, 10 daily, 8 weekly').waitFor();
+    await page.getByText('Keep 24 hourly, 5 daily, 5 weekly').waitFor();
     expect(await page.getByRole('textbox').count()).toBe(0);
   });
 
@@ -126,7 +126,7 @@ await describeConsole('every page of the console', (fixture) => {
   it('shows the retention rules of a store, and does not propose a replication target for a new cluster', async () => {
     const page = await fixture.open('adminKey');
     await goTo(page, 'stores/main');
-    await page.getByText('Keep 12 hourly, 10 daily, 8 weekly').waitFor();
+    await page.getByText('Keep 24 hourly, 5 daily, 5 weekly').waitFor();
     await goTo(page, 'add-cluster');
     expect(await page.getByRole('combobox', { name: 'Store', exact: true }).inputValue()).toBe('main');
   });

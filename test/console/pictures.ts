@@ -30,8 +30,8 @@ const PICTURES: readonly Picture[] = [
     schemes: ['light', 'dark'],
     height: 480,
     act: async (page) => {
-      // Wait for the demo's first backups. The rows are sorted again only after a reload.
-      await page.getByText('Backup failed').first().waitFor({ timeout: 120_000 });
+      // The rows are sorted again only after a reload.
+      await page.getByText('Mass deletion').first().waitFor({ timeout: 120_000 });
       await page.reload();
       await goTo(page, '');
     },
@@ -56,7 +56,7 @@ const PICTURES: readonly Picture[] = [
     act: async (page) => {
       const snapshots = page.getByRole('checkbox', { name: 'Compare the snapshot of' });
       await snapshots.first().check();
-      await snapshots.nth(16).check();
+      await snapshots.last().check();
       await page.getByRole('link', { name: 'Compare selected' }).click();
       await page.getByRole('button', { name: 'deployments.apps in checkout' }).click();
       await page.getByRole('checkbox', { name: 'Select checkout' }).check();
@@ -95,7 +95,7 @@ const PICTURES: readonly Picture[] = [
 
 const wanted = process.argv.slice(2);
 const programs = await requirePrograms();
-const demo = await startDemo(programs);
+const demo = await startDemo(programs, undefined, { hasFaults: false });
 const browser = await openBrowser(programs.chromium);
 try {
   mkdirSync(FOLDER, { recursive: true });

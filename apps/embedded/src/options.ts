@@ -48,7 +48,7 @@ Add a cluster to those in the configuration file:
   --user NAME, --password-file FILE
   --schedule CRON              the backup schedule, such as '17 * * * *'
 
-  --demo                       start demo clusters with weeks of backups (in ./etcd-kloset-demo)
+  --demo                       start demo clusters with a month of backups (in ./etcd-kloset-demo)
   -h, --help                   show this help
 `;
 

@@ -46,13 +46,15 @@ const VIEWER = newApiKey('viewer');
 /**
  * Starts the demo. All test files share one demo folder, so its history is created only once, and a file sees the changes of earlier
  * files. To skip the creation while working on the console, set `ETCD_KLOSET_DEMO` to the folder of a demo that is not running.
+ * By default the demo has the broken clusters that the tests need. Its folder must have begun with `{"hasFaults":true}` in `demo.json`.
  */
-export async function startDemo(programs: Programs, port?: number): Promise<Demo> {
+export async function startDemo(programs: Programs, port?: number, { hasFaults = true } = {}): Promise<Demo> {
   const state =
     process.env['ETCD_KLOSET_DEMO'] ??
-    (await ensureSharedFixtureFolder('demo', async (folder) =>
-      (await startServices(folder, programs, ['--demo'])).stop(),
-    ));
+    (await ensureSharedFixtureFolder(hasFaults ? 'demo' : 'healthy-demo', async (folder) => {
+      await writeFile(path.join(folder, 'demo.json'), JSON.stringify({ hasFaults }));
+      await (await startServices(folder, programs, ['--demo'])).stop();
+    }));
   await changeKeys(state, (keys) => [
     ...keys.filter(({ name }) => name !== 'viewer'),
     { name: 'viewer', role: 'viewer', hash: VIEWER.hash },

@@ -32,46 +32,41 @@ export interface DemoCluster {
 /** The minute of each hour at which all clusters are backed up. */
 export const MINUTE = 17;
 
-export const CLUSTERS: Readonly<Record<string, DemoCluster>> = {
+/** A healthy fleet with one open incident, the deleted namespace of shop-us. */
+const CLUSTERS: Readonly<Record<string, DemoCluster>> = {
   'shop-eu': {
-    labels: { team: 'shop', region: 'eu-central', stage: 'production' },
+    labels: { team: 'shop', region: 'eu' },
     members: 3,
     apps: { shop: ['web', 'cart', 'catalogue', 'prices'], checkout: ['checkout', 'vouchers'] },
     rpo: '2h',
     incidents: [
       { hoursAgo: 30, apply: (kubernetes) => kubernetes.putConfigMap('shop', 'prices', { CURRENCY: 'USD' }) },
-      { hoursAgo: 5, apply: (kubernetes) => kubernetes.deleteNamespace('checkout') },
+      { hoursAgo: 30, apply: (kubernetes) => kubernetes.deleteNamespace('checkout') },
     ],
   },
   'shop-us': {
-    labels: { team: 'shop', region: 'us-east', stage: 'production' },
+    labels: { team: 'shop', region: 'us' },
     apps: { shop: ['web', 'cart', 'catalogue', 'prices'], checkout: ['checkout', 'vouchers'] },
     rpo: '2h',
     deletedNamespace: 'checkout',
   },
   payments: {
-    labels: { team: 'payments', region: 'eu-central', stage: 'production' },
+    labels: { team: 'billing', region: 'eu' },
     apps: { payments: ['ledger', 'gateway', 'fraud'], invoices: ['invoices'] },
     rpo: '4h',
-    paused: true,
-    lastBackupHoursAgo: 78,
   },
   'payments-staging': {
-    labels: { team: 'payments', region: 'eu-central', stage: 'staging' },
+    labels: { team: 'billing', region: 'eu' },
     apps: { payments: ['ledger', 'gateway', 'fraud'] },
     rpo: '1d',
-    lagsInArchive: true,
-    probe: 'echo "no ledger in the namespace payments"; exit 1',
   },
   search: {
-    labels: { team: 'search', region: 'eu-west', stage: 'production' },
+    labels: { team: 'data', region: 'us' },
     apps: { search: ['index', 'query', 'suggest'] },
     rpo: '1d',
-    lastBackupHoursAgo: 9,
-    stopped: true,
   },
   'machine-learning': {
-    labels: { team: 'search', region: 'eu-west', stage: 'production' },
+    labels: { team: 'data', region: 'eu' },
     apps: { training: ['trainer', 'features'], notebooks: ['hub'] },
     rpo: '6h',
     incidents: [11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1, 0].map((hoursAgo) => ({
@@ -80,25 +75,39 @@ export const CLUSTERS: Readonly<Record<string, DemoCluster>> = {
     })),
   },
   tools: {
-    labels: { team: 'platform', region: 'eu-central', stage: 'production' },
+    labels: { team: 'platform', region: 'eu' },
     apps: { monitoring: ['grafana', 'alerts'], ci: ['runner', 'registry'] },
     rpo: '6h',
   },
 };
 
+/** The console's tests need broken clusters as well. */
+const FAULTS: Readonly<Record<string, Partial<DemoCluster>>> = {
+  payments: { paused: true, lastBackupHoursAgo: 78 },
+  'payments-staging': { lagsInArchive: true, probe: 'echo "no ledger in the namespace payments"; exit 1' },
+  search: { lastBackupHoursAgo: 9, stopped: true },
+};
+
+export type DemoFleet = readonly (readonly [name: string, cluster: DemoCluster])[];
+
+export function listDemoClusters(hasFaults: boolean): DemoFleet {
+  return Object.entries(CLUSTERS).map(([name, cluster]) => [
+    name,
+    { ...cluster, ...(hasFaults && FAULTS[name]) },
+  ]);
+}
+
 /** The retention rules of all stores. */
 export const RETENTION: NonNullable<ConfigurationInput['stores']>[string]['retention'] = {
-  keepHourly: 12,
-  keepDaily: 10,
-  keepWeekly: 8,
+  keepHourly: 24,
+  keepDaily: 5,
+  keepWeekly: 5,
 };
 /**
  * The times of the backups, in hours before the newest one. The rules keep most of them, and the next prune
  * removes a few.
  */
 export const BACKUP_HOURS: readonly number[] = [
-  ...[7, 6, 5, 4, 3, 2].map((weeks) => weeks * 7 * 24),
-  ...[11, 10, 9, 8, 7, 6, 5, 4, 3, 2].map((days) => days * 24 + 6),
-  ...[30, 28, 26],
-  ...Array.from({ length: 12 }, (_, hours) => 11 - hours),
+  ...[31, 21, 14, 7, 4, 3, 2, 1].map((days) => days * 24 + 6),
+  ...Array.from({ length: 24 }, (_, hours) => 23 - hours),
 ];

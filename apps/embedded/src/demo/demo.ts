@@ -1,5 +1,5 @@
 /**
- * The demo (`npm start -- --demo`): several clusters with weeks of backups, for trying the console. The
+ * The demo (`npm start -- --demo`): several clusters with a month of backups, for trying the console. The
  * clusters are real etcd processes on this machine, and their snapshots can be browsed, compared and
  * restored.
  */
@@ -12,7 +12,7 @@ import { openOrCreateDefaultStore, type OwnStore } from '../configure/default-st
 import { EmbeddedError } from '../errors.ts';
 import { findFreePort } from '../redis/embedded-redis.ts';
 import { type StateFolder } from '../state/state-folder.ts';
-import { CLUSTERS, MINUTE, RETENTION } from './clusters.ts';
+import { type DemoFleet, listDemoClusters, MINUTE, RETENTION } from './clusters.ts';
 import { simulateBackupHistory } from './fill-history.ts';
 import { listEndpoints, type DemoEtcd, type Ports, startDemoEtcd } from './demo-etcd.ts';
 import { type DailySizes, recordDailySizes, type RedisHandle } from '@etcd-kloset/jobs/internal';
@@ -30,6 +30,8 @@ export interface Demo {
 interface DemoState {
   readonly ports: Readonly<Record<string, readonly Ports[]>>;
   readonly isFilled: boolean;
+  /** The console's tests write this field before the first start, to get broken clusters. */
+  readonly hasFaults?: boolean | undefined;
 }
 
 const STATE_FILE = 'demo.json';
@@ -44,7 +46,9 @@ const READER = 'reader-key';
 export async function startDemo(state: StateFolder, note: (sentence: string) => void): Promise<Demo> {
   let demoState = await readDemoState(state);
   const isNew = demoState?.isFilled !== true;
-  if (isNew) demoState = await resetFolderAndChoosePorts(state);
+  const hasFaults = demoState?.hasFaults === true;
+  const fleet = listDemoClusters(hasFaults);
+  if (isNew) demoState = await resetFolderAndChoosePorts(state, hasFaults);
   const { ports: memberPortsByCluster } = demoState!;
   const runningEtcds: DemoEtcd[] = [];
   let dailySizes: readonly DailySizes[] = [];
@@ -52,33 +56,31 @@ export async function startDemo(state: StateFolder, note: (sentence: string) => 
     await Promise.all(runningEtcds.map((etcd) => etcd.stop()));
   };
   try {
-    const clusterStartPromises = Object.entries(CLUSTERS).map(
-      async ([name, { stopped: isStoppedAfterSeeding }]) => {
-        const etcd =
-          isNew || isStoppedAfterSeeding !== true
-            ? await startDemoEtcd(state.resolvePath(`etcd/${name}`), memberPortsByCluster[name]!)
-            : undefined;
-        if (etcd !== undefined) runningEtcds.push(etcd);
-        return { etcd, stopped: isStoppedAfterSeeding };
-      },
-    );
+    const clusterStartPromises = fleet.map(async ([name, { stopped: isStoppedAfterSeeding }]) => {
+      const etcd =
+        isNew || isStoppedAfterSeeding !== true
+          ? await startDemoEtcd(state.resolvePath(`etcd/${name}`), memberPortsByCluster[name]!)
+          : undefined;
+      if (etcd !== undefined) runningEtcds.push(etcd);
+      return { etcd, stopped: isStoppedAfterSeeding };
+    });
     await Promise.allSettled(clusterStartPromises);
     const clusterStartResults = await Promise.all(clusterStartPromises);
     if (isNew) {
       note(
-        `Creating several weeks of backups for ${clusterStartResults.length} clusters in ${state.path}. This takes a minute or two, and only on the first start.`,
+        `Creating a month of backups for ${clusterStartResults.length} clusters in ${state.path}. This takes a minute or two, and only on the first start.`,
       );
-      const defaultStore = await createStoreKeysAndConfig(state, memberPortsByCluster);
-      const { stores } = loadConfiguration(state.resolvePath(CONFIG), {});
+      const defaultStore = await createStoreKeysAndConfig(state, fleet, memberPortsByCluster);
       dailySizes = await simulateBackupHistory(
-        { stores },
+        loadConfiguration(state.resolvePath(CONFIG), {}),
+        fleet,
         defaultStore,
         (name) => listEndpoints(memberPortsByCluster[name]!)[0]!,
         note,
       );
       for (const { etcd, stopped: isStoppedAfterSeeding } of clusterStartResults)
         if (isStoppedAfterSeeding === true) await etcd?.stop();
-      await writeDemoState(state, { ports: memberPortsByCluster, isFilled: true });
+      await writeDemoState(state, { ports: memberPortsByCluster, isFilled: true, hasFaults });
     }
   } catch (error) {
     await stop();
@@ -86,7 +88,7 @@ export async function startDemo(state: StateFolder, note: (sentence: string) => 
   }
   const seedAfterStartup = async (address: string, redis: RedisHandle): Promise<string> => {
     for (const storeSizesOfDay of dailySizes) await recordDailySizes(redis, 'main', storeSizesOfDay);
-    return startBackupsAndFormatWelcome(state, address, isNew);
+    return startBackupsAndFormatWelcome(state, address, isNew ? fleet : []);
   };
   return { config: state.resolvePath(CONFIG), seedAndFormatWelcome: seedAfterStartup, stop };
 }
@@ -95,7 +97,7 @@ export async function startDemo(state: StateFolder, note: (sentence: string) => 
  * Clears the partial history of an interrupted start, and chooses ports. It refuses a folder that is not a
  * demo's, so that a mistyped path loses nothing.
  */
-async function resetFolderAndChoosePorts(state: StateFolder): Promise<DemoState> {
+async function resetFolderAndChoosePorts(state: StateFolder, hasFaults: boolean): Promise<DemoState> {
   const folderEntryNames = (await readdir(state.path)).filter((name) => !/^lock\b/.test(name));
   if (folderEntryNames.length > 0 && !folderEntryNames.includes(STATE_FILE)) {
     throw new EmbeddedError(
@@ -115,12 +117,12 @@ async function resetFolderAndChoosePorts(state: StateFolder): Promise<DemoState>
     takenPorts.add(port);
     return port;
   };
-  for (const [name, { members: memberCount = 1 }] of Object.entries(CLUSTERS)) {
+  for (const [name, { members: memberCount = 1 }] of listDemoClusters(hasFaults)) {
     memberPortsByCluster[name] = [];
     for (let member = 0; member < memberCount; member++)
       memberPortsByCluster[name].push({ client: await reservePort(), peer: await reservePort() });
   }
-  const demoState = { ports: memberPortsByCluster, isFilled: false };
+  const demoState = { ports: memberPortsByCluster, isFilled: false, hasFaults };
   await writeDemoState(state, demoState);
   return demoState;
 }
@@ -142,7 +144,11 @@ async function writeDemoState(state: StateFolder, demoState: DemoState): Promise
  * Creates the store, the keys and the configuration. The paths in the configuration are relative, so the
  * folder can be moved.
  */
-async function createStoreKeysAndConfig(state: StateFolder, ports: DemoState['ports']): Promise<OwnStore> {
+async function createStoreKeysAndConfig(
+  state: StateFolder,
+  fleet: DemoFleet,
+  ports: DemoState['ports'],
+): Promise<OwnStore> {
   const defaultStore = await openOrCreateDefaultStore(state);
   const toRelativePath = (file: string | undefined): string | undefined =>
     file && path.relative(state.path, file);
@@ -154,14 +160,18 @@ async function createStoreKeysAndConfig(state: StateFolder, ports: DemoState['po
   await writeSecretFile(state.resolvePath(ADMIN), `${adminKey.token}\n`);
   await writeSecretFile(state.resolvePath(READER), `${readerKey.token}\n`);
   const sharedStoreSettings = { writerKeyFile, identityFile, retention: RETENTION };
+  // No storage writer serves the archive, so its replication lags.
+  const replicas = [
+    'second-site',
+    ...(fleet.some(([, { lagsInArchive }]) => lagsInArchive) ? ['archive'] : []),
+  ];
   const config: ConfigurationInput = {
     stores: {
-      main: { url: 'store', ...sharedStoreSettings, replicateTo: ['second-site', 'archive'] },
-      'second-site': { url: 'second-site', ...sharedStoreSettings },
-      archive: { url: 'archive', ...sharedStoreSettings },
+      main: { url: 'store', ...sharedStoreSettings, replicateTo: replicas },
+      ...Object.fromEntries(replicas.map((name) => [name, { url: name, ...sharedStoreSettings }])),
     },
     clusters: Object.fromEntries(
-      Object.entries(CLUSTERS).map(([name, { labels, rpo, paused, deletedNamespace }]) => [
+      fleet.map(([name, { labels, rpo, paused, deletedNamespace }]) => [
         name,
         {
           store: 'main',
@@ -173,7 +183,6 @@ async function createStoreKeysAndConfig(state: StateFolder, ports: DemoState['po
         },
       ]),
     ),
-    // No storage writer serves the archive, so the demo shows lagging replication.
     workers: { storage: { stores: ['main', 'second-site'] }, drill: { stores: ['main'] } },
     api: {
       keys: [
@@ -191,18 +200,17 @@ async function createStoreKeysAndConfig(state: StateFolder, ports: DemoState['po
   return defaultStore;
 }
 
-/** Requests a backup of every cluster that is not paused, so that the stopped one shows a failure. Returns the welcome text. */
+/** Requests a backup of each of the given clusters that is not paused, and returns the welcome text. */
 async function startBackupsAndFormatWelcome(
   state: StateFolder,
   address: string,
-  isNew: boolean,
+  fleet: DemoFleet,
 ): Promise<string> {
   const [adminKey, readerKey] = await Promise.all(
     [ADMIN, READER].map(async (name) => (await readFile(state.resolvePath(name), 'utf8')).trim()),
   );
-  for (const [name, { paused }] of Object.entries(CLUSTERS)) {
-    // Later starts leave backups to the schedule.
-    if (paused === true || !isNew) continue;
+  for (const [name, { paused }] of fleet) {
+    if (paused === true) continue;
     const url = `${address}/v1/clusters/${name}/backups`;
     await fetch(url, { method: 'POST', headers: { authorization: `Bearer ${adminKey!}` } });
   }

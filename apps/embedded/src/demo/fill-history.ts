@@ -14,10 +14,11 @@ import { drillSnapshot, findDrillTools } from '@etcd-kloset/drill';
 import { type Configuration } from '@etcd-kloset/platform';
 import { type ObjectInfo, openStorage, type Storage, wrapStorage } from '@etcd-kloset/storage';
 import { openMasterKeys, type OwnStore } from '../configure/default-store.ts';
-import { CLUSTERS, type DemoCluster, MINUTE, BACKUP_HOURS } from './clusters.ts';
+import { type DemoCluster, type DemoFleet, MINUTE, BACKUP_HOURS } from './clusters.ts';
 import { SimulatedKubernetes } from './simulated-kubernetes.ts';
 import { writeChangesAndCompact } from './demo-etcd.ts';
 import { type DailySizes } from '@etcd-kloset/jobs/internal';
+import { recordEarlierHistory } from './earlier-history.ts';
 import { simulateChangeLog } from './simulate-change-log.ts';
 
 /** The archive store received its last copies of a lagging cluster this many hours ago. */
@@ -37,13 +38,14 @@ function createClockStartingAt(start: number): Clock {
 }
 
 /**
- * Simulates the last weeks. Each backup is a real one, written to a store whose clock is set back to the
+ * Simulates the last month. Each backup is a real one, written to a store whose clock is set back to the
  * simulated time.
  * @param findEndpoint returns the etcd endpoint of a cluster
  * @returns the size of the store on each day that has a backup
  */
 export async function simulateBackupHistory(
-  { stores }: Pick<Configuration, 'stores'>,
+  config: Configuration,
+  fleet: DemoFleet,
   { folder, identityFile }: OwnStore,
   findEndpoint: (cluster: string) => string,
   note: (sentence: string) => void,
@@ -58,7 +60,7 @@ export async function simulateBackupHistory(
     const newestBackupTimeMs =
       Math.floor((startedAt - scheduleOffsetMs) / HOUR_MS) * HOUR_MS + scheduleOffsetMs;
     const [oldestBackupHoursAgo] = BACKUP_HOURS;
-    const simulatedClusters = Object.entries(CLUSTERS).map(([name, cluster]) => ({
+    const simulatedClusters = fleet.map(([name, cluster]) => ({
       name,
       cluster,
       kubernetes: new SimulatedKubernetes(
@@ -89,6 +91,13 @@ export async function simulateBackupHistory(
               await writeChangesAndCompact(endpoint, [kubernetes.takeChanges()]);
             }
             const store = await openStore(backdateStorage(storage, folder, simulatedClock));
+            if (hoursAgo === oldestBackupHoursAgo)
+              await recordEarlierHistory(config, clusterByName(store, ring, name), name, {
+                startMs: backupTimeMs,
+                prunedHours: Array.from({ length: hoursAgo }, (_, hours) => hours).flatMap((each) =>
+                  each < lastBackupHoursAgo || BACKUP_HOURS.includes(each) ? [] : hoursAgo - each,
+                ),
+              });
             const connection = { endpoints: [endpoint] };
             const { id } = await backupCluster({
               store,
@@ -131,13 +140,13 @@ export async function simulateBackupHistory(
       );
     // Copying the folder has the same result as replicating every snapshot. Replication does not copy reports.
     const copyMainStoreTo = (name: string): Promise<void> =>
-      cp(folder, stores[name]!.url, {
+      cp(folder, config.stores[name]!.url, {
         recursive: true,
         preserveTimestamps: true,
         filter: (file) => !file.endsWith('/reports'),
       });
     await simulateBackups({ areInArchive: true });
-    await copyMainStoreTo('archive');
+    if ('archive' in config.stores) await copyMainStoreTo('archive');
     await simulateBackups({ areInArchive: false });
     await copyMainStoreTo('second-site');
     return await measureDailySizes(storage, backups);

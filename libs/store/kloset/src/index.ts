@@ -38,7 +38,12 @@ export {
   withAccessRecord,
 } from './audit/access-records.ts';
 export { appendWithDeadline } from './audit/append-with-deadline.ts';
-export { isIntactDecodedImport, readBackupEvidence, type SnapshotFact } from './audit/backup-evidence.ts';
+export {
+  EVIDENCE_ENTRY,
+  isIntactDecodedImport,
+  readBackupEvidence,
+  type SnapshotFact,
+} from './audit/backup-evidence.ts';
 export { ByteReader, ByteWriter } from './format/byte-reader-writer.ts';
 export {
   compress,

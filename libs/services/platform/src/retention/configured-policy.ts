@@ -126,7 +126,7 @@ interface RecordingResult {
 
 interface Context {
   readonly config: Pick<Configuration, 'stores' | 'webhooks'>;
-  readonly log: Logger;
+  readonly log: Pick<Logger, 'warn'>;
   readonly registry: { getFromStore(name: string): Promise<ClusterDefinition | undefined> };
 }
 
