@@ -46,6 +46,14 @@ await describeWith(requireEtcd(), 'the audit trail', () => {
     expect((await program.run(['audit', ...owner])).stdout).toContain('recorded the first policy');
   });
 
+  it('begins with one table if the store has several clusters', async () => {
+    const store = owner.slice(0, -2);
+    await program.runAndParseJson(['import', at('first.db'), ...store, '--cluster', 'test']);
+    expect((await program.run(['audit', ...store])).stdout).toMatch(
+      /^CLUSTER +RPO MET .*\nprod +[\d.]+% .*\ntest +unknown .*\n\nprod, from /,
+    );
+  });
+
   it('does not prevent a restore if it cannot be written', async () => {
     rmSync(at('store/journal'), { recursive: true });
     writeFileSync(at('store/journal'), '');

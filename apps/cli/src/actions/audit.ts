@@ -10,7 +10,7 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { type auditOptions } from '../commands/audit.ts';
 import { type Action } from '../commands/command.ts';
 import { formatCountWithNoun, formatDuration, formatTime } from '../output/format.ts';
-import { formatFields } from '../output/table.ts';
+import { formatFields, formatTable } from '../output/table.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -35,7 +35,12 @@ export const printAuditReport: Action<typeof auditOptions> = async (invocation) 
     await report.printFormattedPieces([
       `${[CSV_HEADER, ...clusters.flatMap(formatAuditAsCsv)].join('\n')}\n`,
     ]);
-  else report.answer({ clusters }, () => clusters.map(formatAudit).join('\n\n'));
+  else
+    report.answer({ clusters }, () =>
+      [...(clusters.length > 1 ? [formatFleetTable(clusters)] : []), ...clusters.map(formatAudit)].join(
+        '\n\n',
+      ),
+    );
   const incomplete = clusters.filter(({ unreadable }) => unreadable > 0);
   for (const { cluster, unreadable } of incomplete)
     report.warn(
@@ -44,11 +49,33 @@ export const printAuditReport: Action<typeof auditOptions> = async (invocation) 
   return incomplete.length === 0 ? 0 : 1;
 };
 
+function formatFleetTable(audits: readonly ClusterAudit[]): string {
+  return formatTable(
+    ['CLUSTER', 'RPO MET', 'LONGEST GAP', 'TEST RESTORES', 'INCIDENTS'].map((title) => ({ title })),
+    audits.map(
+      ({ cluster, countedFrom, to, rpo, longestGap, testRestores, incidents, incidentsRecordedSince }) =>
+        countedFrom === to
+          ? [cluster, 'added later', '-', '-', '-']
+          : [
+              cluster,
+              rpo.metPercent === null ? 'unknown' : `${rpo.metPercent}%`,
+              longestGap === null ? 'unknown' : formatSeconds(longestGap.seconds),
+              testRestores.length === 0
+                ? 'none'
+                : `${testRestores.filter(({ result }) => result === 'passed').length} of ${testRestores.length} passed`,
+              incidentsRecordedSince === null ? 'unknown' : String(incidents.length),
+            ],
+    ),
+  );
+}
+
 function formatAudit(audit: ClusterAudit): string {
+  if (audit.countedFrom === audit.to && audit.access.length === 0)
+    return `${audit.cluster} had no backups before ${formatTime(audit.to)}`;
   const { rpo, longestGap, locks } = audit;
   const formatList = (lines: readonly string[], recordedSince: string | null = audit.from): string =>
     [
-      ...(recordedSince === audit.from
+      ...((recordedSince ?? audit.to) <= audit.countedFrom
         ? []
         : [recordedSince === null ? 'unknown' : `unknown before ${formatTime(recordedSince)}`]),
       // An actor's text must not be able to pose as a further record.
@@ -67,7 +94,7 @@ function formatAudit(audit: ClusterAudit): string {
     ({ time, actor, action, detail }) => `${formatTime(time)}  ${actor}  ${action}: ${detail}`,
   );
   return [
-    `${audit.cluster}, from ${formatTime(audit.from)} to ${formatTime(audit.to)}`,
+    `${audit.cluster}, from ${formatTime(audit.countedFrom)} to ${formatTime(audit.to)}`,
     formatFields([
       [
         'RPO',

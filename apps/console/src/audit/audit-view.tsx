@@ -14,6 +14,7 @@ import { Empty, Loading } from '../ui/query-result.tsx';
 import { formatTime } from '../ui/time.ts';
 import { CalendarLegend } from './calendar.tsx';
 import { ClusterReport } from './cluster-report.tsx';
+import { FleetTable } from './fleet-table.tsx';
 
 /** The report of a large fleet takes many requests to its stores, so the user must ask for more pages than these. */
 const AUTOMATIC_PAGES = 3;
@@ -60,8 +61,12 @@ export default function AuditView() {
         </Group>
       </Group>
       <Group gap="sm" align="end" className="screen-only">
-        <TextInput type="date" label="First day" {...bindInput('from', first?.days[0]?.day)} />
-        <TextInput type="date" label="Last day" {...bindInput('to', first?.days.at(-1)?.day)} />
+        <TextInput type="date" label="First day" {...bindInput('from', first?.from.slice(0, 10))} />
+        <TextInput
+          type="date"
+          label="Last day"
+          {...bindInput('to', first && new Date(Date.parse(first.to) - 1).toISOString().slice(0, 10))}
+        />
         <ClusterSelect value={filters.get('cluster')} onChange={(cluster) => filters.set({ cluster })} />
         <TextInput label="Access by" placeholder="Any user" {...bindInput('user')} />
       </Group>
@@ -83,6 +88,7 @@ export default function AuditView() {
               </Button>
             )}
           </Text>
+          <FleetTable audits={audits} />
           <CalendarLegend />
         </div>
       )}

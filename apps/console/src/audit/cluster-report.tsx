@@ -24,7 +24,7 @@ interface ClusterReportProps {
 
 export const ClusterReport = memo(function ClusterReport({ audit, user }: ClusterReportProps) {
   const describeCoverage = (since: string | null): string | undefined =>
-    since === audit.from
+    (since ?? audit.to) <= audit.countedFrom
       ? undefined
       : since === null
         ? 'Unknown for the whole period.'
@@ -103,11 +103,12 @@ export const ClusterReport = memo(function ClusterReport({ audit, user }: Cluste
   );
 });
 
-function Figures({ audit: { rpo, longestGap, locks, from, to } }: Pick<ClusterReportProps, 'audit'>) {
-  const periodMs = Date.parse(to) - Date.parse(from);
+function Figures({ audit }: Pick<ClusterReportProps, 'audit'>) {
+  const { rpo, longestGap, locks, countedFrom, to } = audit;
+  const periodMs = Date.parse(to) - Date.parse(countedFrom);
   // The share is rounded down, so that only a complete period shows as 100%.
   const formatShare = (seconds: number): string =>
-    `${Math.floor((Math.round(1000 * seconds) / periodMs) * 10_000) / 100}% of the period`;
+    `${Math.floor((Math.round(1000 * seconds) / periodMs) * 10_000) / 100}% of the time`;
   const renderDuration = (label: string, seconds: number): ReactNode =>
     seconds > 0 && (
       <div className="dim">
@@ -116,19 +117,13 @@ function Figures({ audit: { rpo, longestGap, locks, from, to } }: Pick<ClusterRe
     );
   return (
     <dl className="facts tiles">
-      <Fact name={`RPO (${rpo.objectivesSeconds.map(formatLongDuration).join(' and ') || 'not stored'})`}>
-        <strong>
-          {rpo.metSeconds + rpo.missedSeconds === 0 ? 'Unknown' : `Met for ${formatShare(rpo.metSeconds)}`}
-        </strong>
+      <Fact name={`RPO (${formatRpoTargets(audit)})`}>
+        <strong>{rpo.metPercent === null ? 'Unknown' : `Met for ${rpo.metPercent}% of the time`}</strong>
         {renderDuration('missed', rpo.missedSeconds)}
-        {rpo.metSeconds + rpo.missedSeconds > 0 && renderDuration('unknown', rpo.unknownSeconds)}
+        {rpo.metPercent !== null && renderDuration('unknown', rpo.unknownSeconds)}
       </Fact>
       <Fact name="Longest gap between backups">
-        <strong>
-          {longestGap === null
-            ? 'Unknown'
-            : `${longestGap.isExact ? '' : 'At most '}${formatLongDuration(longestGap.seconds)}`}
-        </strong>
+        <strong>{formatLongestGap(audit)}</strong>
         {longestGap !== null && <div className="dim">from {formatTime(longestGap.from, 0)}</div>}
       </Fact>
       <Fact name="Object locks">
@@ -190,8 +185,18 @@ function Records({ title, note, columns, rows }: RecordsProps) {
   );
 }
 
+export function formatRpoTargets({ rpo }: ClusterAudit): string {
+  return rpo.objectivesSeconds.map(formatLongDuration).join(' and ') || 'not stored';
+}
+
+export function formatLongestGap({ longestGap }: ClusterAudit): string {
+  return longestGap === null
+    ? 'Unknown'
+    : `${longestGap.isExact ? '' : 'At most '}${formatLongDuration(longestGap.seconds)}`;
+}
+
 /** Keeps the hours and minutes that `formatDuration` drops, so that a gap is not understated. */
-function formatLongDuration(seconds: number): string {
+export function formatLongDuration(seconds: number): string {
   if (seconds < 60) return formatDuration(Math.ceil(seconds));
   const minutes = Math.round(seconds / 60);
   return Object.entries({

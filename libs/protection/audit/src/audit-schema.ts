@@ -16,7 +16,14 @@ export const clusterAuditSchema = z.object({
   cluster: z.string(),
   from: time,
   to: time,
+  countedFrom: time.describe(
+    'The RPO, the locks and the days are counted from this time. It is after `from` if the cluster was added later, and equals `to` if it was added after the period.',
+  ),
   rpo: rpoTimesSchema.extend({
+    metPercent: z
+      .number()
+      .nullable()
+      .describe('The share of the counted time, rounded down. Null if all of that time is unknown.'),
     objectivesSeconds: z.array(seconds).describe('The RPOs that applied during the period.'),
   }),
   longestGap: z

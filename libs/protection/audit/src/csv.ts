@@ -26,7 +26,7 @@ export function formatAuditAsCsv(audit: ClusterAudit): string[] {
 
 function* listRows(audit: ClusterAudit): Generator<Row> {
   const { rpo, longestGap, locks } = audit;
-  const period = { start: audit.from, end: audit.to };
+  const period = { start: audit.countedFrom, end: audit.to };
   const results = ['met', 'missed', 'unknown'] as const;
   const rpoText = rpo.objectivesSeconds.map((seconds) => `RPO ${seconds} s`).join(', ');
   for (const result of results)
@@ -63,7 +63,8 @@ function* listRows(audit: ClusterAudit): Generator<Row> {
     incident: audit.incidentsRecordedSince,
     access: audit.accessRecordedSince,
   }))
-    if (since !== audit.from) yield { type, start: audit.from, end: since ?? audit.to, result: 'unknown' };
+    if ((since ?? audit.to) > audit.countedFrom)
+      yield { type, ...period, end: since ?? audit.to, result: 'unknown' };
   for (const { code, severity, cause, since, endedAt } of audit.incidents)
     yield { type: 'incident', start: since, end: endedAt, result: severity, detail: `${code}: ${cause}` };
   for (const { time, actor, key, action, detail, snapshot } of audit.access)

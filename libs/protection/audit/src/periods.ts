@@ -37,9 +37,11 @@ function parseDay(text: string): number {
 }
 
 export function splitIntoDays({ start, end }: Period): Period[] {
-  return Array.from({ length: Math.ceil((end - start) / DAY_MS) }, (_, index) => ({
-    start: start + index * DAY_MS,
-    end: Math.min(end, start + (index + 1) * DAY_MS),
+  if (start >= end) return [];
+  const midnight = Math.floor(start / DAY_MS) * DAY_MS;
+  return Array.from({ length: Math.ceil((end - midnight) / DAY_MS) }, (_, index) => ({
+    start: Math.max(start, midnight + index * DAY_MS),
+    end: Math.min(end, midnight + (index + 1) * DAY_MS),
   }));
 }
 

@@ -115,10 +115,29 @@ describe('the audit report', () => {
     });
   });
 
-  it('knows nothing about the time before the journal', async () => {
+  it.each([
+    [1, { countedFrom: atHour(1).toISOString(), rpo: { metPercent: 100 }, days: [{ rpo: 'met' }] }],
+    [6, { countedFrom: atHour(0).toISOString(), rpo: { metPercent: 75 }, days: [{ rpo: 'missed' }] }],
+  ])(
+    'counts a new cluster from its first backup after %d hours only if that was on time',
+    async (first, expected) => {
+      const { backUp, readAudit } = await createCluster();
+      for (let hour = first; hour < 24; hour++) await backUp(hour);
+      expect(await readAudit('2026-02-01', '2026-03-01')).toMatchObject(expected);
+    },
+  );
+
+  it('counts the time before the oldest evidence if that names an earlier snapshot', async () => {
+    const { backUp, readAudit } = await createCluster();
+    await backUp(0, { parent: newTimestampedId(atHour(-1)) });
+    expect((await readAudit('2026-02-28')).days).toMatchObject([{ unknownSeconds: 24 * HOUR }]);
+  });
+
+  it('does not count the time before the cluster was added', async () => {
     const { readAudit } = await createCluster();
     expect(await readAudit('2026-02-28')).toMatchObject({
-      days: [{ rpo: 'unknown', unknownSeconds: 24 * HOUR }],
+      days: [],
+      rpo: { metPercent: null, unknownSeconds: 0 },
       longestGap: null,
       locks: { lockedSeconds: 0, protectedUntil: null },
       incidentsRecordedSince: null,

@@ -16,7 +16,7 @@ import {
 import { type ClusterAudit } from './audit-schema.ts';
 import { INCIDENT_ENTRY, joinIncidentEntries } from './incidents.ts';
 import { measureWithin, type Period, toTimestamp } from './periods.ts';
-import { assessRpo } from './rpo-history.ts';
+import { assessRpo, findCountedPeriod } from './rpo-history.ts';
 import { describePolicyEntries, readActions } from './read-actions.ts';
 import { isKlosetError } from '@etcd-kloset/errors';
 
@@ -82,12 +82,15 @@ export async function readClusterAudit(
     const startMs = Math.max(findEarliest(times), +now - JOURNAL_RETENTION_MS, period.start);
     return startMs < period.end ? toTimestamp(startMs) : null;
   };
+  const rpoEvidence = { snapshots, rpoPeriods: listRpoPeriods(history), knownSinceMs, retiredAtMs };
+  const counted = findCountedPeriod(rpoEvidence, period);
   return {
     cluster: name,
     from: toTimestamp(period.start),
     to: toTimestamp(period.end),
-    ...assessRpo({ snapshots, rpoPeriods: listRpoPeriods(history), knownSinceMs, retiredAtMs }, period),
-    locks: assessLocks(locks.entries, period),
+    countedFrom: toTimestamp(counted.start),
+    ...assessRpo(rpoEvidence, counted),
+    locks: assessLocks(locks.entries, counted),
     testRestores: [...testRestores.values()]
       .sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
       .filter(isInPeriod)

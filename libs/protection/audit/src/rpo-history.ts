@@ -16,6 +16,25 @@ interface RpoEvidence {
   readonly retiredAtMs: number;
 }
 
+/**
+ * Returns the part of a period in which the cluster existed. A new cluster has one RPO for its first backup, so its
+ * time begins with that backup unless it came later.
+ */
+export function findCountedPeriod(
+  { snapshots, rpoPeriods, knownSinceMs }: RpoEvidence,
+  period: Period,
+): Period {
+  const parent = snapshots[0]?.parent;
+  // Lost evidence must not pass for a time before the cluster existed.
+  if (knownSinceMs === Infinity || (parent !== undefined && +parseIdTime(parent) < knownSinceMs))
+    return period;
+  const firstBackupMs = Date.parse(snapshots.find(({ countsTowardsRpo }) => countsTowardsRpo)?.time ?? '');
+  const isOnTime = firstBackupMs - knownSinceMs <= (rpoPeriods[0]?.rpoMs ?? 0);
+  const start = Math.max(period.start, isOnTime ? firstBackupMs : knownSinceMs);
+  return { start: Math.min(start, period.end), end: period.end };
+}
+
+/** @param period see {@link findCountedPeriod} */
 export function assessRpo(
   evidence: RpoEvidence,
   period: Period,
@@ -46,8 +65,13 @@ export function assessRpo(
     return { metSeconds: metMs / 1000, missedSeconds: missedMs / 1000, unknownSeconds: unknownMs / 1000 };
   };
   const applied = rpoPeriods.filter((rpoPeriod) => measureWithin([rpoPeriod], period) > 0);
+  const total = measure(period);
+  const metPercent =
+    total.metSeconds + total.missedSeconds === 0
+      ? null
+      : Math.floor((10_000 * measureWithin(met, period)) / (period.end - period.start)) / 100;
   return {
-    rpo: { ...measure(period), objectivesSeconds: [...new Set(applied.map(({ rpoMs }) => rpoMs / 1000))] },
+    rpo: { ...total, metPercent, objectivesSeconds: [...new Set(applied.map(({ rpoMs }) => rpoMs / 1000))] },
     longestGap: findLongestGap([knownSinceMs, ...backupTimes], unrecorded, endAtRetirement(period)),
     days: splitIntoDays(period).map((day) => {
       const times = measure(day);
