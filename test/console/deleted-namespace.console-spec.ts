@@ -12,7 +12,7 @@ import {
 } from '@etcd-kloset/testing';
 import { type Locator } from 'playwright-core';
 import { backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
-import { findAccessibilityProblems, goTo } from './support/browser.ts';
+import { findAccessibilityProblems, goTo, listHighlightedButtons } from './support/browser.ts';
 import { useEmptyInstall } from './support/describe-console.ts';
 import { requirePrograms } from './support/services.ts';
 import { waitUntil } from './support/wait-until.ts';
@@ -135,7 +135,8 @@ await describeWith(
       };
       await goTo(page, 'clusters/prod');
       await page.getByText(/objects were deleted .*secrets: 13/).waitFor();
-      await click(page.getByRole('link', { name: 'Review deleted objects' }));
+      expect(await listHighlightedButtons(page)).toEqual(['Restore deleted objects…']);
+      await click(page.getByRole('link', { name: 'Restore deleted objects…' }));
       await page.getByRole('row', { name: /late secrets shop \d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC/ }).waitFor();
       expect(await findAccessibilityProblems(page)).toEqual([]);
       await click(page.getByRole('button', { name: /^Restore all/ }));

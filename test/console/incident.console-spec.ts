@@ -4,7 +4,7 @@ import { bodyOf } from '@etcd-kloset/client';
 import { describeWith, EtcdCluster } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
 import { backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
-import { findAccessibilityProblems, goTo, PHONE } from './support/browser.ts';
+import { findAccessibilityProblems, goTo, listHighlightedButtons, PHONE } from './support/browser.ts';
 import { useEmptyInstall } from './support/describe-console.ts';
 import { requirePrograms } from './support/services.ts';
 
@@ -38,6 +38,15 @@ await describeWith(requirePrograms(), 'the console after a data loss', (programs
   });
   afterAll(() => etcd.stop());
 
+  it('highlights only the restore, in the overview and on the cluster’s page', async () => {
+    const page = await install.open();
+    for (const view of ['', 'clusters/shop']) {
+      await goTo(page, view);
+      await page.getByText('Restore the cluster to the last write before the loss').waitFor();
+      expect(await listHighlightedButtons(page)).toEqual(['Restore cluster…']);
+    }
+  });
+
   it('leads from the header to the last write before the loss, and marks the empty snapshot', async () => {
     const page = await install.open();
     await goTo(page, 'snapshots');
@@ -56,6 +65,7 @@ await describeWith(requirePrograms(), 'the console after a data loss', (programs
   it('shows the incident in the audit report, in its CSV file and in print', async () => {
     const page = await install.open();
     await goTo(page, 'audit');
+    await page.getByRole('table', { name: 'Fleet' }).getByRole('row', { name: /^shop since .* [\d.]+% / }).waitFor();
     await page.getByRole('img', { name: 'an incident began' }).first().waitFor();
     await page.getByRole('cell', { name: 'cluster: registered' }).waitFor();
     await page.getByRole('textbox', { name: 'Access by' }).fill('another user');

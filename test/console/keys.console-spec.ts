@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
+import { findAccessibilityProblems } from './support/browser.ts';
 import { describeConsole } from './support/describe-console.ts';
 
 const PRICES = '/registry/configmaps/shop/prices';
@@ -22,6 +23,23 @@ await describeConsole('the key browser', (fixture) => {
     await page.getByRole('button', { name: /^Download/ }).click();
     const manifest: unknown = parse(readFileSync(await (await downloading).path(), 'utf8'));
     expect(manifest).toMatchObject({ metadata: { name: 'prices' }, data: { CURRENCY: 'EUR' } });
+  });
+
+  it('lists the objects by namespace and kind, and restores a whole namespace', async () => {
+    const page = await fixture.open('readerKey');
+    await page.goto('./#/snapshots/latest/keys?cluster=shop-eu');
+    const tree = page.getByRole('tree');
+    for (const name of ['Cluster-wide objects', 'Node', 'node-a']) await tree.getByText(name, { exact: true }).click();
+    await page.getByRole('region', { name: 'Object' }).getByText('kind: Node').waitFor();
+    await page.getByRole('checkbox', { name: 'Select shop', exact: true }).check();
+    expect(await findAccessibilityProblems(page)).toEqual([]);
+    await page.getByRole('button', { name: 'Restore selected' }).click();
+    const manifest = await page.getByRole('dialog').getByLabel('Text').innerText();
+    expect(manifest).toMatch(/kind: Namespace[^]*kind: Deployment/);
+    expect(new Set(manifest.match(/namespace: .*/g))).toEqual(new Set(['namespace: shop']));
+    await page.keyboard.press('Escape');
+    await page.getByRole('switch', { name: 'Show etcd keys' }).click();
+    await tree.getByText('/registry/minions/').waitFor();
   });
 
   it('restores a whole folder', async () => {

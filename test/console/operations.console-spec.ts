@@ -5,7 +5,7 @@ import { TcpProxy } from '@etcd-kloset/testing';
 import { type Page, type Request } from 'playwright-core';
 import { parse } from 'yaml';
 import { backupThroughApi, clientOf, committed } from '../e2e/support/services/api-calls.ts';
-import { findAccessibilityProblems, goTo, PHONE, signIn } from './support/browser.ts';
+import { expandRow, findAccessibilityProblems, goTo, PHONE, signIn } from './support/browser.ts';
 import { describeConsole } from './support/describe-console.ts';
 
 await describeConsole('daily operations in the console', (fixture) => {
@@ -18,7 +18,7 @@ await describeConsole('daily operations in the console', (fixture) => {
     const cluster = page
       .getByRole('row')
       .filter({ has: page.getByRole('link', { name: 'payments', exact: true }) });
-    await cluster.getByRole('button', { name: 'RPO missed' }).click();
+    await expandRow(cluster.getByRole('button', { name: 'RPO missed' }));
     const response = page.waitForResponse('**/clusters/payments/backups');
     await page.getByRole('button', { name: 'Back up now: payments', exact: true }).click();
     // Chromium does not always keep response bodies for Playwright, so the job id comes from a header.
@@ -86,7 +86,7 @@ await describeConsole('daily operations in the console', (fixture) => {
       await setAlarm('ACTIVATE');
       await backupThroughApi(api(), 'far').finally(() => setAlarm('DEACTIVATE'));
       const page = await fixture.open('viewerKey');
-      await page.getByRole('button', { name: 'etcd alarm' }).click();
+      await expandRow(page.getByRole('button', { name: 'etcd alarm' }));
       await page.getByText(/NOSPACE/).waitFor();
       await goTo(page, 'snapshots?cluster=far');
       await page.getByText('alarm NOSPACE').first().waitFor();
@@ -95,7 +95,7 @@ await describeConsole('daily operations in the console', (fixture) => {
 
   it('show why a drill failed, with its stages, and its output only to a user who may reveal Secrets', async () => {
     const page = await fixture.open('adminKey');
-    await page.getByRole('button', { name: 'Drill failed' }).click();
+    await expandRow(page.getByRole('button', { name: 'Drill failed' }));
     await page.getByRole('link', { name: 'View drill' }).click();
     const report = page.getByRole('region', { name: 'Drill report' });
     expect(await report.getByLabel('Output').innerText()).toBe('no ledger in the namespace payments');

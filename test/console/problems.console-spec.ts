@@ -87,6 +87,7 @@ await describeWith(requirePrograms(), 'open problems in the console', (programs)
     await page
       .getByRole('region', { name: 'Shared problems' })
       .getByText('Redis is unavailable', { exact: true })
+      .first()
       .waitFor();
     await rowOf(page, 'shop-6').getByText('Redis is unavailable', { exact: true }).waitFor();
     expect(await rowOf(page, 'shop-6').innerText()).toContain('waits for Redis');

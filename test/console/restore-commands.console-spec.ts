@@ -1,14 +1,15 @@
-import { copyFile, glob, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { glob, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bodyOf } from '@etcd-kloset/client';
-import { describeWith, EtcdCluster, RestoredEtcd, run } from '@etcd-kloset/testing';
+import { describeWith, EtcdCluster, RestoredEtcd } from '@etcd-kloset/testing';
 import { type Page } from 'playwright-core';
 import { backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
 import { goTo } from './support/browser.ts';
 import { useEmptyInstall } from './support/describe-console.ts';
 import { requirePrograms } from './support/services.ts';
 import { waitUntil } from './support/wait-until.ts';
+import { createWorkstation } from './support/workstation.ts';
 
 await describeWith(requirePrograms(), 'the commands on the restore page', (programs) => {
   const install = useEmptyInstall(programs);
@@ -45,19 +46,22 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
   afterAll(() => etcd.stop());
 
   /**
-   * Runs the page's commands in a shell, and returns the keys of an etcd that is started on the result. The first step, which
-   * installs the program, is replaced by a script on PATH. The data directory is moved from /var/lib into a temporary folder.
+   * Runs the page's commands in a shell, and returns the keys of an etcd that is started on the result. The host is a
+   * subfolder, and the data directory is moved from /var/lib into a temporary folder.
    */
-  async function runCommands(page: Page): Promise<Record<string, string>> {
+  async function runCommands(page: Page, { usesButton = false } = {}): Promise<Record<string, string>> {
     await page.getByText('--data-dir').first().waitFor();
-    const [, ...commands] = await page.getByRole('listitem').locator('pre').allInnerTexts();
-    const cwd = await mkdtemp(path.join(etcd.folder, 'host-'));
-    await copyFile(path.join(install.services.state, 'identity.txt'), path.join(cwd, 'identity.txt'));
-    const script = `#!/bin/sh\nexec "${process.execPath}" "${path.resolve('apps/cli/bin/etcd-kloset.js')}" "$@"\n`;
-    await writeFile(path.join(cwd, 'etcd-kloset'), script, { mode: 0o755 });
-    const env = { HOME: cwd, PATH: [cwd, path.dirname(programs.etcd.etcd), process.env['PATH']].join(':') };
+    const [getFile, copy, restore] = await page.getByRole('listitem').locator('pre').allInnerTexts();
+    const PATH = `${path.dirname(programs.etcd.etcd)}:${process.env['PATH']}`;
+    const workstation = await createWorkstation(etcd.folder, install.services, { PATH });
+    if (usesButton) {
+      const download = page.waitForEvent('download');
+      await page.getByRole('link', { name: 'Download', exact: true }).click();
+      await (await download).saveAs(path.join(workstation.folder, (await download).suggestedFilename()));
+    } else await workstation.run(getFile!);
+    await workstation.run(`ssh() { mkdir host; cd host; sh -c "$3"; }\n${copy!}`);
     const restored = await RestoredEtcd.restoreAndStart(programs.etcd, async ({ dataDir }) => {
-      await run('sh', ['-ec', commands.join('\n').replace('/var/lib/etcd-restored', dataDir)], { cwd, env });
+      await workstation.run(`cd host\n${restore!.replace('/var/lib/etcd-restored', dataDir)}`);
     });
     try {
       const { kvs } = await restored.client.range('/', { rangeEnd: '0' });
@@ -72,7 +76,7 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
     await goTo(page, 'clusters/prod');
     await page.getByRole('link', { name: 'Restore cluster…' }).click();
     await page.getByRole('combobox', { name: 'Distribution' }).selectOption('Standalone etcd');
-    await page.getByText('Into a data directory').click();
+    await page.getByText('Download the snapshot').click();
     return page;
   }
 
@@ -80,7 +84,8 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
     const page = await openRestorePage();
     await page.reload();
     expect(await page.getByRole('combobox', { name: 'Restore to' }).inputValue()).toBe('now');
-    expect(await runCommands(page)).toEqual({ '/other': 'the newest write' });
+    for (const usesButton of [true, false])
+      expect(await runCommands(page, { usesButton })).toEqual({ '/other': 'the newest write' });
   });
 
   it('restore the state at a time after the newest snapshot', async () => {
@@ -96,17 +101,16 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
     const page = await openRestorePage();
     await page.getByRole('combobox', { name: 'Restore to' }).selectOption(snapshot);
     await page.getByRole('status').getByText('revision 2').waitFor();
-    expect(await runCommands(page)).toEqual({ '/state': 'in the snapshot' });
+    expect(await runCommands(page, { usesButton: true })).toEqual({ '/state': 'in the snapshot' });
   });
 
-  it('do not promise the selected restore point when they recover from a member', async () => {
+  it('are copied as one script that names the restore point', async () => {
     const page = await openRestorePage();
     await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
-    await page.getByText('A member can still be read').click();
-    await page.getByRole('status').getByText('ignores the selected restore point').waitFor();
+    await page.getByText('Recover over SSH').click();
     await page.getByRole('button', { name: 'Copy all' }).click();
     expect(await page.evaluate<string>('navigator.clipboard.readText()')).toMatch(
-      /^# Recover "prod"\. .* ignores the selected restore point\.\n# .* Do not use this to undo a bad write/,
+      /^# Restore "prod" to revision 5 .*\n\n# 1\. .* On your workstation\netcd-kloset recover \S+ --ssh /,
     );
   });
 
@@ -143,8 +147,8 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
       await rm(folder, { recursive: true });
     const page = await openRestorePage();
     await page.getByText(`Snapshot ${snapshot} cannot be restored from this store`).waitFor();
-    await page.getByText('A member can still be read').click();
-    await page.getByRole('status').getByText('ignores the selected restore point').waitFor();
+    await page.getByText('Recover over SSH').click();
+    await page.getByText('--ssh').waitFor();
     expect(await page.getByText(`Snapshot ${snapshot} cannot be restored from this store`).count()).toBe(1);
   });
 });

@@ -63,12 +63,12 @@ await describeWith(requirePrograms(), 'the restore plan on the restore page', (p
     }
   });
 
-  it('warns that the procedure with `restore` does not bump the revision outside Kubernetes', async () => {
+  it('warns that a download does not bump the revision outside Kubernetes', async () => {
     const { request } = [...scenarios.values()].find(
       ({ expected }) => 'warnings' in expected && expected.warnings.includes(NOT_BUMPED),
     )!;
     const page = await install.open();
-    await goTo(page, `clusters/${request.cluster}?recovery=${request.snapshot}&procedure=folder`);
+    await goTo(page, `clusters/${request.cluster}?recovery=${request.snapshot}&procedure=download`);
     expect(await page.getByText(NOT_BUMPED).innerText()).toContain('--bump-revision');
   });
 });

@@ -36,7 +36,7 @@ await describeConsole('a console session', (fixture) => {
     await goTo(page, 'clusters/shop-eu?recovery=latest');
     await page.getByText(fixture.demo.state).first().waitFor();
     await page.context().clearCookies();
-    await page.getByRole('combobox', { name: 'First host to restore' }).fill('other');
+    await page.getByRole('combobox', { name: 'Distribution' }).selectOption('K3s');
     await signIn(page, fixture.demo.viewerKey);
     await page.getByText('etcd-kloset recover').first().waitFor();
     // A viewer is not allowed to see the store's location.

@@ -78,6 +78,6 @@ await describeWith(tools, 'the recovery commands of a StatefulSet', ([program]) 
   });
 
   it('have no RestoreRun if the controller did not declare the cluster', async () => {
-    expect((await readFirstProcedure(undeclared)).name).toBe('snapshot');
+    expect((await readFirstProcedure(undeclared)).name).toBe('ssh');
   });
 });

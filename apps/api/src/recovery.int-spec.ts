@@ -45,7 +45,7 @@ await describeWith(tools, 'the recovery commands', ([program]) => {
     const commands = body.ways[0]!.steps.map(({ command }) => command);
     expect(commands).toContainEqual(
       expect.stringMatching(
-        `^etcd-kloset recover ${params.snapshot} --store ${store.url} --store-id \\w+ --key-file `,
+        `^etcd-kloset recover ${params.snapshot} --ssh \\S+ --store ${store.url} --store-id \\w+ --key-file `,
       ),
     );
     expect(commands.at(-1)).toContain(String.raw`--cluster 'it'\''s prod'`);
@@ -57,7 +57,7 @@ await describeWith(tools, 'the recovery commands', ([program]) => {
     const query = { distribution: 'k3s', host: '10.0.0.9' } as const;
     const { body } = await call(api, 'readRecovery', 200, { key: 'operator', params, query });
     expect(body.hosts[0]).toEqual({ name: '10.0.0.9', address: '10.0.0.9' });
-    const commands = body.ways[0]!.steps.map(({ command }) => command).join('\n');
+    const commands = body.ways[1]!.steps.map(({ command }) => command).join('\n');
     expect(commands).toContain("'server: https://10.0.0.9:6443'");
     expect(commands).toContain(`-${params.snapshot} --etcd-s3=false`);
   });

@@ -34,7 +34,7 @@ const summary = {
 const ways = await Promise.all(
   RECOVERED_DISTRIBUTIONS.map(async (distribution) => ({
     distribution,
-    ...(await listRecoveryProcedures(summary, store, { distribution })),
+    ...(await listRecoveryProcedures(summary, store, { distribution, file: 'prod.db', bumpRevision: 0 })),
   })),
 );
 const splitLines = (commands: readonly string[]): string[] =>
@@ -62,8 +62,8 @@ describe('the commands that the API suggests', () => {
     expect(await findInvalidCommands(line, { isComplete: true })).toEqual([]);
   });
 
-  it.each(ways.filter(({ distribution }) => distribution !== 'etcd'))(
-    'match the manual page of $distribution, in the same order',
+  it.each(ways.filter(({ distribution }) => distribution !== 'etcd' && distribution !== 'kubeadm'))(
+    'have the restore commands of $distribution as its manual page does, in the same order',
     ({ distribution, ways }) => {
       const page = readFileSync(
         path.resolve(import.meta.dirname, `../../../docs/kubernetes/${distribution}.md`),
@@ -74,9 +74,9 @@ describe('the commands that the API suggests', () => {
         block!
           .split('\n')
           .map((line) => line.replace(/\s+# .*$/, ''))
-          .filter((line) => line !== ''),
+          .filter((line) => line !== '' && !line.startsWith('etcd-kloset ')),
       );
-      const suggestedCommands = splitLines(ways[0]!.steps.map(({ command }) => command)).map(toManualForm);
+      const suggestedCommands = splitLines(ways[1]!.steps.map(({ command }) => command)).map(toManualForm);
       expect(onPage.length).toBeGreaterThan(1);
       // The page describes some steps in prose, such as stopping a service.
       expect([...new Set(suggestedCommands.filter((line) => onPage.includes(line)))]).toEqual([
@@ -89,8 +89,6 @@ describe('the commands that the API suggests', () => {
 /** Replaces concrete ids and paths with the placeholders of the manual. */
 function toManualForm(line: string): string {
   return line
-    .replace(` ${summary.id}`, '')
-    .replace(` --store-id ${store.id}`, '')
     .replace(/(?<=restore-path=)\S+|(?<=recover-from=\.\/)\S+/, 'FILE')
     .replace(summary.id, 'ID')
     .replace(/(?<=server: https:\/\/)10\.0\.0\.2/, 'RESTORED');

@@ -1,5 +1,5 @@
 import { AxeBuilder } from '@axe-core/playwright';
-import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core';
 import { pollUntil } from '@etcd-kloset/timing';
 
 /** One browser profile with the console open. */
@@ -73,4 +73,17 @@ export async function findAccessibilityProblems(page: Page): Promise<string[]> {
     ),
     ...(tooWide > 0 ? [`the page is ${tooWide} px wider than the window`] : []),
   ];
+}
+
+/** The names of the highlighted buttons. */
+export function listHighlightedButtons(page: Page): Promise<string[]> {
+  return page
+    .getByRole('main')
+    .locator('.mantine-Button-root:is([data-variant=filled], :not([data-variant]))')
+    .allInnerTexts();
+}
+
+/** Shows the problems of a row in the overview, which opens the most urgent rows by itself. */
+export async function expandRow(status: Locator): Promise<void> {
+  if ((await status.getAttribute('aria-expanded')) === 'false') await status.click();
 }

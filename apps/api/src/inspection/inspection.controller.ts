@@ -34,6 +34,15 @@ export class InspectionController {
     sendJson(response, await this.keys.list(caller, params.snapshot, query, response));
   }
 
+  @Operation(routes.listSnapshotNamespaces)
+  async listNamespaces(
+    @Input() { params, query }: InputOf<typeof routes.listSnapshotNamespaces>,
+    @Caller() caller: Principal,
+    @Res() response: Response,
+  ): Promise<void> {
+    sendJson(response, await this.keys.listNamespaces(caller, params.snapshot, query));
+  }
+
   @Operation(routes.listKeyVersions)
   async listVersions(
     @Input() { params, query }: InputOf<typeof routes.listKeyVersions>,

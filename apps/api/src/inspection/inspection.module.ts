@@ -1,5 +1,6 @@
 import { BOOT, type Boot } from '@etcd-kloset/platform';
 import { Module } from '@nestjs/common';
+import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { SnapshotsModule } from '../snapshots/snapshots.module.ts';
 import { DiffService } from './diff.service.ts';
@@ -12,7 +13,7 @@ import { SnapshotReaderService } from './snapshot-reader.service.ts';
 
 /** Browsing, exporting and comparing the contents of snapshots without restoring them. */
 @Module({
-  imports: [SnapshotsModule],
+  imports: [ClusterAccessModule, SnapshotsModule],
   controllers: [InspectionController],
   providers: [
     SnapshotReaderService,

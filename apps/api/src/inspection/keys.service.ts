@@ -8,6 +8,7 @@ import {
   readKeyHistory,
   decodeLatin1,
   listFolder,
+  listNamespaces,
   toListingItemDocument,
 } from '@etcd-kloset/inspect';
 import { clusterByName, listSnapshots } from '@etcd-kloset/kloset';
@@ -20,7 +21,7 @@ import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/inspection.ts';
 import { type KeyHistoryView } from '../contract/routes/inspection.ts';
 import { tooManyReadsError } from '../http/concurrency-limits.ts';
-import { type Page, decodeCursor, encodeCursor } from '../http/pagination.ts';
+import { type Page, decodeCursor, encodeCursor, paginate } from '../http/pagination.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService, type SnapshotScope } from '../snapshots/snapshot-finder.service.ts';
@@ -103,6 +104,17 @@ export class KeysService {
         ...nextCursorFields,
       };
     });
+  }
+
+  listNamespaces(
+    caller: Principal,
+    snapshot: string,
+    query: InputOf<typeof routes.listSnapshotNamespaces>['query'],
+  ): Promise<object> {
+    return this.reader.withSnapshot(caller, { ...query, snapshot }, async (openedView) => ({
+      ...toSnapshotLocationFields(openedView),
+      ...paginate(await listNamespaces(openedView.view), ({ namespace }) => namespace, query),
+    }));
   }
 
   /** A page of a key's versions within one snapshot. */

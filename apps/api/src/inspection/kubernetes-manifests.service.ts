@@ -1,5 +1,6 @@
 import {
   buildApplyCommands,
+  buildWriteBackCommands,
   type ExportedFile,
   exportObjects,
   type KeyEntry,
@@ -11,7 +12,9 @@ import {
 import { type Principal, BOOT, type Boot } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { tooManyReadsError } from '../http/concurrency-limits.ts';
+import { describeStoreForCaller } from '../recovery/recovery.service.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { requireThawed } from '../snapshots/snapshot-finder.service.ts';
 import { formatYamlComments, withoutSecrets, renderManifest } from './decode-value.ts';
@@ -49,6 +52,7 @@ const MAX_MIB = 32;
 @Injectable()
 export class ManifestsService {
   @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(ReadLimitsService) private readonly readLimits!: ReadLimitsService;
   @Inject(SnapshotReaderService) private readonly reader!: SnapshotReaderService;
 
@@ -107,6 +111,7 @@ export class ManifestsService {
     const omittedObjects: RestoreManifestView['leftOut'] = [];
     const ownedObjectCounts = new Map<string, number>();
     const byteBudget = { bytes: MAX_MIB * 1024 * 1024 };
+    const writeBackCommands: string[] = [];
     let highestRevision = 0;
     let cluster = '';
     for (const { keys, deleted: readsDeletedKeys = false, ...viewQuery } of sources) {
@@ -148,6 +153,22 @@ export class ManifestsService {
             if (exportOutcome === 'included') includedObjects.push(objectIdentity);
             else omittedObjects.push({ ...objectIdentity, reason: exportOutcome });
           }
+          const plainEntries = entries.filter(
+            (entry) =>
+              exportOutcomeByEntry.get(entry) !== 'included' &&
+              parseObjectKey(entry.latin1Key, view.kubernetesPrefixes) === undefined,
+          );
+          if (plainEntries.length > 0) {
+            const openedStore = await this.boot.stores.open(foundSnapshot.store, 'read');
+            const commands = await buildWriteBackCommands(view, plainEntries, {
+              snapshot: foundSnapshot.id,
+              cluster: foundSnapshot.cluster,
+              store: (await describeStoreForCaller(openedStore, caller)).description,
+              endpoints: (await this.clusterAccess.find(foundSnapshot.cluster))?.endpoints ?? [],
+              areDeleted: readsDeletedKeys,
+            });
+            writeBackCommands.push(...commands);
+          }
           await this.reader.auditRead(
             caller,
             foundSnapshot,
@@ -178,6 +199,7 @@ export class ManifestsService {
       leftOut: omittedObjects,
       omissions: omissionMessages,
       file: manifestFileName,
+      writeBack: writeBackCommands,
       ...describeHowToApply(manifestFiles, manifestFileName),
     };
   }

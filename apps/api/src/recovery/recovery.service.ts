@@ -9,7 +9,7 @@ import {
   formatRecoverySheet,
   listRecoveryProcedures,
 } from '@etcd-kloset/restore';
-import { previewRestoreNotices } from '@etcd-kloset/restore-plan';
+import { planRevisionBump, previewRestoreNotices } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { LATEST, decodeQueryBytes } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
@@ -20,6 +20,7 @@ import {
   type RecoveryStoreView,
   recoverySchema,
 } from '../contract/routes/recovery.ts';
+import { downloadFileName } from '../snapshots/download.service.ts';
 import { rejectRevisionWithTime, RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
 import { readSummaryFlaggingRotatedKey } from '../snapshots/snapshot-view.ts';
@@ -54,7 +55,14 @@ export class RecoveryService {
     const detectedDistribution = detectDistribution(baseSnapshotSummary);
     const { distribution = detectedDistribution.distribution, host } = query;
     const snapshotIdOrLatest = unresolvedTargetTime === undefined ? id : snapshot;
+    const restoredState = { ...baseSnapshotSummary, revision: revision ?? baseSnapshotSummary.revision };
+    const { bumpRevision } = await planRevisionBump(
+      { cluster: baseSnapshot.cluster, summary: restoredState },
+      {},
+    );
     const recoveryOptions = {
+      file: downloadFileName({ cluster, id }, { revision, prefix: undefined }),
+      bumpRevision,
       distribution,
       host,
       reference: snapshotIdOrLatest,
@@ -71,7 +79,7 @@ export class RecoveryService {
       snapshot: id,
       cluster,
       time: baseSnapshotSummary.time,
-      revision: revision ?? baseSnapshotSummary.revision,
+      revision: restoredState.revision,
       proof: baseSnapshotSummary.proof,
       writtenAt: unresolvedTargetTime === undefined ? restorePoint.time?.toISOString() : undefined,
       newerChanges: newerWrite && { revision: newerWrite.revision, time: newerWrite.time.toISOString() },
@@ -191,7 +199,7 @@ export class RecoveryService {
  * Describes a store for the generated commands and for the response. Only operators and administrators see
  * its address.
  */
-async function describeStoreForCaller(
+export async function describeStoreForCaller(
   { config, store }: OpenedStore,
   caller: Principal,
 ): Promise<{ readonly description: StoreDescription; readonly view: RecoveryStoreView }> {
@@ -211,6 +219,6 @@ function listStorePlaceholderHints({ address, machine: apiHostname }: RecoverySt
     return ['Replace STORE with the address of the store. It is shown to API keys with the operator role.'];
   if (apiHostname === undefined) return [];
   return [
-    `The store is the folder ${address} on ${apiHostname}, where the API runs. Copy it to the hosts, or use SFTP: sftp://${apiHostname}${address}`,
+    `The store is the folder ${address} on ${apiHostname}, where the API runs. On another machine, use SFTP: sftp://${apiHostname}${address}`,
   ];
 }

@@ -207,8 +207,8 @@ function encodeHeaderValue(text: string): string {
   return Buffer.from(text).toString('latin1');
 }
 
-function downloadFileName(
-  { cluster, id }: FoundSnapshot,
+export function downloadFileName(
+  { cluster, id }: Pick<FoundSnapshot, 'cluster' | 'id'>,
   { revision, prefix }: Pick<SendSnapshotOptions, 'revision' | 'prefix'>,
 ): string {
   const revisionSuffix = revision === undefined ? '' : `-at-${revision}`;

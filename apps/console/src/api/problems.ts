@@ -18,13 +18,24 @@ export const problemsQuery = (cluster?: string) =>
 
 /**
  * Returns the problems that the cluster's health status lists, in the same order. During an outage, the status omits
- * the problems that the outage causes.
+ * the problems that the outage causes. As in `status`, a consequence is left out unless it is critical.
  */
 export function listClusterProblems({ name, status }: Cluster, problems: readonly Problem[]): Problem[] {
   const codes = new Set([...status.health.problems, ...status.health.warnings].map(({ code }) => code));
-  return [...codes].flatMap((code) =>
+  const listed = [...codes].flatMap((code) =>
     problems.filter((problem) => problem.code === code && problem.clusters.includes(name)),
   );
+  return listed.filter((problem) => problem.severity === 'critical' || !isConsequence(problem, listed));
+}
+
+/** A consequence of a listed problem has no remedy of its own. */
+export function isConsequence({ causedBy }: Problem, listed: readonly Problem[]): boolean {
+  return listed.some(({ id }) => id === causedBy);
+}
+
+/** The commands in a mass deletion's instructions that restore the deleted objects or keys. */
+export function listUndoCommands({ instructions = '' }: Problem): string[] {
+  return instructions.match(/etcd-kloset (revert|write-back) .*/g) ?? [];
 }
 
 /** The problems of a store itself and of the data in it. */

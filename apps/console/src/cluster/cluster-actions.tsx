@@ -32,7 +32,7 @@ export function ClusterActions({ cluster, onConnectionTestResult }: ClusterActio
   return (
     <Group gap="xs">
       {canBackUp && (
-        <Button loading={backupMutation.isPending} onClick={() => backupMutation.mutate()}>
+        <Button variant="default" loading={backupMutation.isPending} onClick={() => backupMutation.mutate()}>
           Back up now
         </Button>
       )}

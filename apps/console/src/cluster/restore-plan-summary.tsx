@@ -18,20 +18,10 @@ interface RestorePlanSummaryProps {
   readonly recovery: Schemas['Recovery'] | undefined;
   /** Undefined if the user may not decrypt the restore point. */
   readonly plan: UseQueryResult<Schemas['RestorePlan']> | undefined;
-  /**
-   * Set if the procedure does not use the restore point. The restore point's warnings still help the user to choose
-   * between the procedures.
-   */
-  readonly ignoredBecause?: string | undefined;
 }
 
 /** Shows the API's plan of a restore: the restore point, its verification, the revision bump and all warnings. */
-export function RestorePlanSummary({
-  point,
-  recovery,
-  plan: restorePlanQuery,
-  ignoredBecause: reasonPointIsIgnored,
-}: RestorePlanSummaryProps) {
+export function RestorePlanSummary({ point, recovery, plan: restorePlanQuery }: RestorePlanSummaryProps) {
   const { data: restorePlan, error } = restorePlanQuery ?? {};
   const isVerified = restorePlan === undefined ? point.verified : restorePlan.verification === 'verified';
   const warnings = new Set([
@@ -42,24 +32,18 @@ export function RestorePlanSummary({
   return (
     <>
       <Text size="sm" component="div" role="status">
-        {reasonPointIsIgnored !== undefined ? (
-          `${reasonPointIsIgnored}.`
-        ) : (
-          <>
-            Restores the state of <RestorePointSummary point={{ ...point, verified: isVerified }} />
-            {restorePlan !== undefined && restorePlan.bumpRevision > 0 && (
-              <div>The revision is bumped by {formatCount(restorePlan.bumpRevision)}.</div>
-            )}
-            {restorePlanQuery?.isFetching === true && (
-              <div className="dim">Checking the data of this restore point…</div>
-            )}
-            {restorePlanQuery === undefined && (
-              <div className="dim">
-                Checking the data needs the operator role and an API with the owner key. The restore checks it
-                before it changes anything.
-              </div>
-            )}
-          </>
+        Restores the state of <RestorePointSummary point={{ ...point, verified: isVerified }} />
+        {restorePlan !== undefined && restorePlan.bumpRevision > 0 && (
+          <div>The revision is bumped by {formatCount(restorePlan.bumpRevision)}.</div>
+        )}
+        {restorePlanQuery?.isFetching === true && (
+          <div className="dim">Checking the data of this restore point…</div>
+        )}
+        {restorePlanQuery === undefined && (
+          <div className="dim">
+            Checking the data needs the operator role and an API with the owner key. The restore checks it
+            before it changes anything.
+          </div>
         )}
       </Text>
       {error && <ErrorAlert error={error} onRetry={restorePlanQuery!.refetch} />}

@@ -3,7 +3,6 @@ import {
   Group,
   Alert,
   Anchor,
-  Autocomplete,
   NativeSelect,
   SegmentedControl,
   Stack,
@@ -11,11 +10,11 @@ import {
   Title,
   Button,
 } from '@mantine/core';
-import { useDebouncedValue, useMediaQuery } from '@mantine/hooks';
+import { useMediaQuery } from '@mantine/hooks';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Link } from 'wouter';
-import { api } from '../api/client.ts';
+import { api, API_URL } from '../api/client.ts';
 import { storesQuery } from '../api/stores.ts';
 import { PointPicker } from '../snapshot/point-picker.tsx';
 import {
@@ -31,6 +30,7 @@ import { buildClusterPath, ClusterLink } from '../ui/cluster-link.tsx';
 import { Command, CopyToClipboardButton } from '../ui/command.tsx';
 import { useUrlFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
+import { withQuery } from '../ui/hash-location.ts';
 import { InlineCode } from '../ui/inline-code.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult } from '../ui/query-result.tsx';
@@ -65,7 +65,7 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
     getUrlParameter('distribution') in DISTRIBUTIONS
       ? (getUrlParameter('distribution') as Distribution)
       : undefined;
-  const [host] = useDebouncedValue(getUrlParameter('host'), 400);
+  const host = getUrlParameter('host');
   const { data: stores = [] } = useQuery(storesQuery);
   const pointQuery = useQuery(restorePointQuery(cluster, store, requestedPoint));
   const { data: point } = pointQuery;
@@ -96,8 +96,8 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
     cluster,
     store: point?.store,
     revision: point?.atRevision,
-    // Only this procedure uses `restore`. `recover` and a RestoreRun bump the revision of every cluster.
-    bump: procedure?.name === 'folder' ? 'kubernetes' : 'always',
+    // `recover` and a RestoreRun bump the revision of every cluster.
+    bump: procedure?.name === 'download' ? 'kubernetes' : 'always',
   } as const;
   // The plan decrypts the restore point. That can take minutes, so the commands do not wait for it.
   const restorePlanQuery = useQuery({
@@ -114,7 +114,6 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
   const [lastLoadedRecovery, setLastLoadedRecovery] = useState<Recovery>();
   if (proceduresQuery.data !== undefined && proceduresQuery.data !== lastLoadedRecovery)
     setLastLoadedRecovery(proceduresQuery.data);
-  const recoversFromMemberData = procedure?.name === 'member';
   const isBeforeLoss = requestedPoint.time === 'now' && snapshot === dataLoss?.restorePoint?.snapshot;
   const selectRestorePoint = (next: PointChoice): void =>
     setUrlParameters({
@@ -177,14 +176,15 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
               onChange={(event) => setUrlParameters({ distribution: event.currentTarget.value })}
               w={170}
             />
-            <Autocomplete
-              label="First host to restore"
-              placeholder={lastLoadedRecovery.hosts[0]?.name ?? 'Name or address'}
-              data={lastLoadedRecovery.hosts.map(({ name }) => name)}
-              value={getUrlParameter('host')}
-              onChange={(value) => setUrlParameters({ host: value })}
-              w={220}
-            />
+            {lastLoadedRecovery.ways.some(({ steps }) => steps.some(({ on }) => on === 'first')) && (
+              <NativeSelect
+                label="First host to restore"
+                data={lastLoadedRecovery.hosts.map(({ name }) => name).sort()}
+                value={host || lastLoadedRecovery.hosts[0]?.name}
+                onChange={(event) => setUrlParameters({ host: event.currentTarget.value })}
+                w={220}
+              />
+            )}
           </>
         )}
       </Group>
@@ -195,7 +195,6 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
               point={resolvedPoint}
               recovery={proceduresQuery.data}
               plan={canDownload ? restorePlanQuery : undefined}
-              ignoredBecause={recoversFromMemberData ? FROM_MEMBER : undefined}
             />
             <QueryResult query={proceduresQuery}>
               {(loadedRecovery) => (
@@ -223,6 +222,16 @@ function RecoveryProcedures({
   const { set: setUrlParameters } = useUrlFilters();
   // A RestoreRun does not depend on the distribution, and its user needs neither the store's URL nor its key.
   const usesCli = procedure.name !== 'restore-run';
+  const { canDownload } = useStorePermissions(point);
+  const downloadUrl =
+    canDownload && procedure.download !== undefined
+      ? withQuery(`${API_URL}/v1/snapshots/${point.id}/download`, {
+          cluster: point.cluster,
+          store: point.store,
+          revision: point.atRevision,
+          ...procedure.download,
+        })
+      : undefined;
   return (
     <>
       {usesCli && !isDistributionCertain && (
@@ -249,6 +258,7 @@ function RecoveryProcedures({
         <Text size="sm">
           <InlineCode text={procedure.when} />{' '}
           {usesCli &&
+            downloadUrl === undefined &&
             store.keys !== undefined &&
             store.keys.length > 0 &&
             `You need ${formatOwnerKeys(store.keys)}.`}
@@ -256,13 +266,23 @@ function RecoveryProcedures({
         <CopyToClipboardButton text={formatProcedureAsScript(point, procedure)} label="Copy all" />
       </Group>
       <ol className="steps">
-        {procedure.steps.map(({ title, on: runLocation, hosts, command, next: followUpText }) => (
+        {procedure.steps.map(({ title, on: runLocation, hosts, command, next: followUpText }, index) => (
           <li key={title + command}>
             <Stack gap={6}>
               <Title order={2}>{title}</Title>
               <Text size="sm" className="long">
                 {formatWhereToRunStep(runLocation, hosts)}
               </Text>
+              {index === 0 && downloadUrl !== undefined && (
+                <Group gap="sm">
+                  <Button component="a" href={downloadUrl} download>
+                    Download
+                  </Button>
+                  <Text size="sm">
+                    The download needs no key. With the owner key, you can run this instead:
+                  </Text>
+                </Group>
+              )}
               <Command text={command} label={title} />
               <Text size="sm" c="dimmed" className="long">
                 <InlineCode text={followUpText} />
@@ -284,9 +304,6 @@ function formatOwnerKeys(keys: NonNullable<Recovery['store']['keys']>): string {
     .join(' or ');
 }
 
-const FROM_MEMBER =
-  'This procedure keeps the newest data of a member, and ignores the selected restore point';
-
 const LOCATIONS = {
   first: 'On the first host',
   others: 'On each other host, one at a time',
@@ -298,6 +315,7 @@ function formatWhereToRunStep(runLocation: Step['on'], hosts: Step['hosts']): st
   const hostLabels = hosts.map(({ name, address }) =>
     address === undefined || address === name ? name : `${name} (${address})`,
   );
+  if (runLocation === 'all' && hostLabels.length === 1) return `On ${hostLabels[0]!}`;
   return hostLabels.length === 0
     ? LOCATIONS[runLocation]
     : `${LOCATIONS[runLocation]}: ${hostLabels.join(', ')}`;
@@ -306,12 +324,9 @@ function formatWhereToRunStep(runLocation: Step['on'], hosts: Step['hosts']): st
 /** Joins the steps into one script, with the explanations as comments. */
 function formatProcedureAsScript(
   { cluster, revision, time }: ResolvedPoint,
-  { name, when: whenToUseText, steps }: Recovery['ways'][number],
+  { steps }: Recovery['ways'][number],
 ): string {
-  const heading =
-    name === 'member'
-      ? `Recover ${JSON.stringify(cluster)}. ${FROM_MEMBER}.\n# ${whenToUseText}`
-      : `Restore ${JSON.stringify(cluster)} to revision ${revision} (${time})`;
+  const heading = `Restore ${JSON.stringify(cluster)} to revision ${revision} (${time})`;
   const stepScripts = steps.map(({ title, on: runLocation, hosts, command, next: followUpText }, at) =>
     [`# ${at + 1}. ${title}. ${formatWhereToRunStep(runLocation, hosts)}`, command, `# ${followUpText}`].join(
       '\n',

@@ -175,6 +175,7 @@ function DeletedObjectList({
   const listCoverageText = `${newestWriteAt === undefined ? '' : `The newest stored write is from ${formatTime(newestWriteAt)}. `}${recreatedObjectsNote}`;
   const restoreAllOmissionsText = [
     !includesRoutineDeletions &&
+      items.some(({ resource }) => resource !== undefined) &&
       'Routine deletions are not listed. Outside deleted namespaces, they include Pods and Jobs that nothing recreates.',
     recreatedObjectsNote,
     unrestorableCount > 0 &&

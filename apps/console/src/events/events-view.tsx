@@ -7,7 +7,7 @@ import { ClusterSelect } from '../ui/cluster-select.tsx';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { FilterSelect, useUrlFilters } from '../ui/filters.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
-import { Empty } from '../ui/query-result.tsx';
+import { Empty, Loading } from '../ui/query-result.tsx';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { Status } from '../ui/status.tsx';
 import {
@@ -52,6 +52,7 @@ function EventList({ kind, cluster }: EventListProps) {
   const {
     seen: receivedEvents,
     error,
+    isLoading,
     isLost: isConnectionLost,
   } = useEvents({
     types: listEventTypes(kind),
@@ -68,7 +69,11 @@ function EventList({ kind, cluster }: EventListProps) {
         {isConnectionLost ? 'Connection lost. Reconnecting…' : 'Live. New events appear at the top.'}
       </Text>
       {receivedEvents.length === 0 ? (
-        <Empty title="No matching events">New events appear here as they happen.</Empty>
+        isLoading ? (
+          <Loading />
+        ) : (
+          <Empty title="No matching events">New events appear here as they happen.</Empty>
+        )
       ) : (
         <table className="rows events">
           <thead>

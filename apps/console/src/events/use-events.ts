@@ -17,6 +17,8 @@ interface EventOptions {
 
 /** Past events arrive in a burst when the stream opens, so rendering is batched. */
 const RENDER_INTERVAL_MS = 200;
+/** The stream does not mark the end of the past events, so they get this long to arrive. */
+const BACKLOG_MS = 1000;
 
 /**
  * Streams recent and live events, newest first. The options are read only once: to change them, give the
@@ -33,20 +35,26 @@ export function useEvents(eventOptions: EventOptions) {
   });
   const [seenEvents, setSeenEvents] = useState<readonly CloudEvent[]>([]);
   const [isConnectionLost, setConnectionLost] = useState(false);
+  const [isLoading, setLoading] = useState(true);
   const [error, setError] = useState<unknown>();
   useEffect(() => {
     if (!isVisible) return undefined;
     const { types, cluster, limit, since: mountedAtMs, filter, onNewEvents } = initialOptions;
     const abortController = new AbortController();
     let hasNewEvents = false;
+    let connectedAtMs = Infinity;
     const renderTimer = setInterval(() => {
       setSeenEvents(streamStateRef.current.seen);
+      if (performance.now() - connectedAtMs > BACKLOG_MS) setLoading(false);
       if (hasNewEvents) onNewEvents?.();
       hasNewEvents = false;
     }, RENDER_INTERVAL_MS);
     const fetchEventStream = async (request: Request): Promise<Response> => {
       const response = await fetch(request);
-      if (response.ok) setConnectionLost(false);
+      if (response.ok) {
+        setConnectionLost(false);
+        connectedAtMs = performance.now();
+      }
       return response;
     };
     const followEvents = async (): Promise<void> => {
@@ -73,5 +81,5 @@ export function useEvents(eventOptions: EventOptions) {
       abortController.abort();
     };
   }, [initialOptions, isVisible]);
-  return { seen: seenEvents, isLost: isConnectionLost, error };
+  return { seen: seenEvents, isLost: isConnectionLost, isLoading, error };
 }

@@ -5,42 +5,27 @@ import { type Tone } from '../ui/status.tsx';
 
 /** The groups that the overview counts and filters by, most urgent first. The API decides a cluster's health. */
 export const STATES = {
-  unhealthy: {
-    tone: 'error',
-    title: 'Unhealthy',
-    test: ({ status: { health } }) => health.status === 'unhealthy',
-  },
-  unknown: {
-    tone: 'warning',
-    title: 'Unknown',
-    test: ({ status: { health } }) => health.status === 'unknown',
-  },
-  warnings: {
-    tone: 'warning',
-    title: 'With warnings',
-    test: ({ status: { health } }) => health.warnings.length > 0,
-  },
-  starting: {
-    tone: 'busy',
-    title: 'Starting',
-    test: ({ status: { health } }) => health.status === 'starting',
-  },
-  unscheduled: {
-    tone: 'none',
-    title: 'Unscheduled',
-    test: ({ status: { health } }) => health.status === 'unscheduled',
-  },
-  healthy: { tone: 'good', title: 'Healthy', test: ({ status: { health } }) => health.status === 'healthy' },
-  retired: { tone: 'none', title: 'Retired', test: ({ status: { health } }) => health.status === 'retired' },
-} satisfies Record<string, { tone: Tone; title: string; test: (cluster: Cluster) => boolean }>;
+  unhealthy: { tone: 'error', title: 'Unhealthy' },
+  unknown: { tone: 'warning', title: 'Unknown' },
+  warnings: { tone: 'warning', title: 'With warnings' },
+  starting: { tone: 'busy', title: 'Starting' },
+  unscheduled: { tone: 'none', title: 'Unscheduled' },
+  healthy: { tone: 'good', title: 'Healthy' },
+  retired: { tone: 'none', title: 'Retired' },
+} satisfies Record<string, { tone: Tone; title: string }>;
+
+/** Each cluster is in one group, so that the counts add up. */
+export function getState({ status: { health } }: Cluster): keyof typeof STATES {
+  const { status, warnings } = health;
+  return warnings.length > 0 && status !== 'unhealthy' && status !== 'unknown' ? 'warnings' : status;
+}
 
 /** The alternatives to the default order, which is by urgency. */
 export const ORDERS = { name: 'Name', backup: 'Oldest backup' } as const;
 export type Order = keyof typeof ORDERS;
 
 export function sortClusters(clusters: readonly Cluster[], order?: Order): Cluster[] {
-  const rankByUrgency = (cluster: Cluster): number =>
-    Object.values(STATES).findIndex(({ test: matchesState }) => matchesState(cluster));
+  const rankByUrgency = (cluster: Cluster): number => Object.keys(STATES).indexOf(getState(cluster));
   // A cluster without a verified backup sorts as the oldest.
   const getNewestVerifiedBackupMs = ({ status }: Cluster): number =>
     Date.parse(status.newestProven?.time ?? '1970');
@@ -75,4 +60,24 @@ export function groupSharedProblems(problems: readonly Problem[], clusters: read
   return [...Map.groupBy(rootCauseProblems, ({ code }) => code).values()].filter(
     (group) => group.length > 1 || !isShownInSingleClusterRow(group[0]!),
   );
+}
+
+/** The overview opens at most this many problems by itself, so that the list of clusters stays in sight. */
+export const MAX_OPENED = 3;
+
+/** The clusters whose rows show their remedy without a click. A shared problem shows its own. */
+export function listUrgentClusters(
+  shown: readonly Cluster[],
+  problems: readonly Problem[],
+  all: readonly Cluster[],
+): string[] {
+  const shared = new Set(groupSharedProblems(problems, all).flat());
+  return shown
+    .filter((cluster) => {
+      const [first] =
+        cluster.status.health.status === 'unhealthy' ? listClusterProblems(cluster, problems) : [];
+      return first !== undefined && !shared.has(first);
+    })
+    .slice(0, MAX_OPENED)
+    .map(({ name }) => name);
 }

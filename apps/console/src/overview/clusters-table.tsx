@@ -14,9 +14,10 @@ interface ClustersTableProps {
   /** Each group has the value of the label that the clusters are grouped by. */
   readonly groups: readonly (readonly [string, readonly Cluster[]])[];
   readonly problems: readonly Problem[];
+  readonly urgentNames: readonly string[];
 }
 
-export function ClustersTable({ groups, problems }: ClustersTableProps) {
+export function ClustersTable({ groups, problems, urgentNames }: ClustersTableProps) {
   return (
     <table className="rows clusters">
       <thead>
@@ -45,6 +46,7 @@ export function ClustersTable({ groups, problems }: ClustersTableProps) {
               key={cluster.name}
               cluster={cluster}
               problems={listClusterProblems(cluster, problems)}
+              isUrgent={urgentNames.includes(cluster.name)}
             />
           ))}
         </tbody>
@@ -56,13 +58,14 @@ export function ClustersTable({ groups, problems }: ClustersTableProps) {
 interface ClusterRowsProps {
   readonly cluster: Cluster;
   readonly problems: readonly Problem[];
+  readonly isUrgent: boolean;
 }
 
 /** One line for a cluster. Clicking its status opens a second row with the causes and remedies. */
-function ClusterRows({ cluster, problems }: ClusterRowsProps) {
+function ClusterRows({ cluster, problems, isUrgent }: ClusterRowsProps) {
   const { name, status } = cluster;
   const { health, followed: changeLogStatus, running: runningJob, nextRun } = status;
-  const [isOpen, setOpen] = useState(false);
+  const [isOpen = isUrgent, setOpen] = useState<boolean>();
   const isHealthUndetermined = health.status === 'unknown' || health.status === 'starting';
   const hasDetails = problems.length > 0 || isHealthUndetermined;
   const [firstProblem] = problems;

@@ -12,7 +12,15 @@ import { formatCount, compareNatural } from '../ui/format.ts';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { StatusIcon } from '../ui/status.tsx';
-import { type Order, STATES, ORDERS, sortClusters, matchesSearch } from './cluster-filters.ts';
+import {
+  getState,
+  listUrgentClusters,
+  type Order,
+  STATES,
+  ORDERS,
+  sortClusters,
+  matchesSearch,
+} from './cluster-filters.ts';
 import { ClustersTable } from './clusters-table.tsx';
 import { RetiredClusters } from './retired-clusters.tsx';
 import { SharedProblems } from './shared-problems.tsx';
@@ -25,7 +33,11 @@ export function OverviewView() {
   const { data: problems = NO_PROBLEMS, error, refetch } = useQuery(problemsQuery());
   const isAdmin = useHasRole('admin');
   const addButton = isAdmin && (
-    <Button component={Link} href="/add-cluster">
+    <Button
+      component={Link}
+      href="/add-cluster"
+      variant={clustersQueryResult.data?.length === 0 ? 'filled' : 'default'}
+    >
       Add cluster
     </Button>
   );
@@ -72,7 +84,7 @@ function FilteredClusters({ allClusters, problems }: FilteredClustersProps) {
   const matchingClusters = allClusters.filter((cluster) => matchesSearch(cluster, search));
   const healthFilter = filters.get('state');
   const shownClusters = useStableClusterOrder(matchingClusters, order).filter(
-    healthFilter in STATES ? STATES[healthFilter as keyof typeof STATES].test : () => true,
+    (cluster) => !(healthFilter in STATES) || getState(cluster) === healthFilter,
   );
   // The first render has only one screen of rows. The others follow in a deferred render.
   const renderedRowLimit = useDeferredValue(Infinity, FIRST_SCREEN_ROWS);
@@ -124,6 +136,7 @@ function FilteredClusters({ allClusters, problems }: FilteredClustersProps) {
             groupingLabel,
           )}
           problems={problems}
+          urgentNames={listUrgentClusters(shownClusters, problems, allClusters)}
         />
       )}
     </>
@@ -140,11 +153,11 @@ interface StateCountsProps {
 function HealthFilterButtons({ clusters, selected, onSelect }: StateCountsProps) {
   const healthFilterOptions = [
     { state: '', tone: undefined, title: 'All', count: clusters.length },
-    ...Object.entries(STATES).map(([state, { tone, title, test: matchesState }]) => ({
+    ...Object.entries(STATES).map(([state, { tone, title }]) => ({
       state,
       tone,
       title,
-      count: clusters.filter(matchesState).length,
+      count: clusters.filter((cluster) => getState(cluster) === state).length,
     })),
   ];
   return (

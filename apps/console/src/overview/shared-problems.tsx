@@ -5,7 +5,7 @@ import { ProblemFindings, getProblemTitle, getProblemTone } from '../problems/pr
 import { formatTruncatedNameList } from '../ui/format.ts';
 import { InlineCode } from '../ui/inline-code.tsx';
 import { Status } from '../ui/status.tsx';
-import { groupSharedProblems } from './cluster-filters.ts';
+import { groupSharedProblems, MAX_OPENED } from './cluster-filters.ts';
 
 interface SharedProblemsProps {
   readonly problems: readonly Problem[];
@@ -26,12 +26,12 @@ export function SharedProblems({ problems, clusters }: SharedProblemsProps) {
 }
 
 function ProblemGroup({ problems }: Pick<SharedProblemsProps, 'problems'>) {
-  const [isOpen, setOpen] = useState(false);
   const firstProblem = problems[0]!;
+  const [isOpen, setOpen] = useState(firstProblem.severity === 'critical' && problems.length <= MAX_OPENED);
   const affectedClusterNames = [...new Set(problems.flatMap((problem) => problem.clusters))];
   const hasOneCause = problems.every(({ cause }) => cause === firstProblem.cause);
   return (
-    <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+    <details open={isOpen} onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>
         <strong>
           <Status tone={getProblemTone(firstProblem)}>{getProblemTitle(firstProblem)}</Status>
@@ -43,7 +43,7 @@ function ProblemGroup({ problems }: Pick<SharedProblemsProps, 'problems'>) {
             <InlineCode text={affectedClusterNames[0] ?? ''} />
           )}
         </span>{' '}
-        <span className="dim">
+        <span className="dim" hidden={isOpen}>
           <InlineCode
             text={hasOneCause ? firstProblem.cause : formatTruncatedNameList(affectedClusterNames)}
           />

@@ -5,7 +5,7 @@ import { type ReactNode, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import { api } from '../api/client.ts';
 import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
-import { type Problem } from '../api/problems.ts';
+import { listUndoCommands, type Problem } from '../api/problems.ts';
 import { useHasRole } from '../api/session.ts';
 import { buildMassDeletionPath } from '../deleted/mass-deletion.ts';
 import { buildRestorePagePath } from '../snapshot/restore-point.ts';
@@ -18,12 +18,16 @@ import { RenewKeysButton } from './renew-keys-button.tsx';
 interface ProblemProps {
   readonly problem: Problem;
   readonly cluster: Cluster | undefined;
+  /** Whether this problem's remedy is the next step, which is the only highlighted button. */
+  readonly isNext: boolean;
 }
 
 /** The links to the details of a problem, and the button for its remedy if the user may carry it out. */
 export function ProblemActions(props: ProblemProps) {
   const [currentRoute] = useLocation();
-  const { action, clusters } = props.problem;
+  const { action, clusters, command } = props.problem;
+  // As in `status`, a restore comes before the action, which is for the rarer case that the loss was intended.
+  const isRestoreNext = props.isNext && command !== undefined;
   const canApplyRemedy = useHasRole(
     action === 'accept-retention' || action === 'check' || action === 'renew-key'
       ? 'admin'
@@ -36,13 +40,23 @@ export function ProblemActions(props: ProblemProps) {
     <>
       {listProblemLinks(props)
         .filter(([, href]) => href !== currentRoute)
-        .map(([label, href]) => (
-          <Button key={label} component={Link} href={href} size="compact-sm" variant="default">
+        .map(([label, href], index) => (
+          <Button
+            key={label}
+            component={Link}
+            href={href}
+            size="compact-sm"
+            variant={isRestoreNext && index === 0 ? 'filled' : 'default'}
+          >
             {label}
           </Button>
         ))}
       {canApplyRemedy && RemedyComponent !== undefined && clusters[0] !== undefined && (
-        <RemedyComponent {...props} name={clusters[0]} />
+        <RemedyComponent
+          {...props}
+          name={clusters[0]}
+          variant={props.isNext && !isRestoreNext ? 'filled' : 'default'}
+        />
       )}
     </>
   );
@@ -63,8 +77,9 @@ function listProblemLinks({ problem, cluster }: ProblemProps): (readonly [label:
       lastMassDeletion !== undefined && lastMassDeletion.revisionBefore === revision
         ? lastMassDeletion.until
         : since;
+    const noun = listUndoCommands(problem)[0]?.includes(' write-back ') === true ? 'keys' : 'objects';
     return [
-      ['Review deleted objects', buildMassDeletionPath(name, { since, until: deletionEndTime })],
+      [`Restore deleted ${noun}…`, buildMassDeletionPath(name, { since, until: deletionEndTime })],
       ['Roll back…', restoreHref],
     ];
   }
@@ -80,6 +95,7 @@ function listProblemLinks({ problem, cluster }: ProblemProps): (readonly [label:
 interface RemedyProps extends ProblemProps {
   /** The name of the affected cluster. */
   readonly name: string;
+  readonly variant: 'filled' | 'default';
 }
 
 const REMEDIES: Record<NonNullable<Problem['action']>, (props: RemedyProps) => ReactNode> = {
@@ -93,19 +109,19 @@ const REMEDIES: Record<NonNullable<Problem['action']>, (props: RemedyProps) => R
   'renew-key': RenewKeysButton,
 };
 
-interface RemedyButtonProps {
+interface RemedyButtonProps extends Pick<RemedyProps, 'name' | 'variant'> {
   readonly label: string;
-  readonly name: string;
   readonly action: { readonly isPending: boolean; mutate(): void };
   readonly color?: string;
 }
 
 /** A list shows the same button for several clusters, so its accessible name includes the cluster. */
-function RemedyButton({ label, name, action, color }: RemedyButtonProps) {
+function RemedyButton({ label, name, action, color, variant }: RemedyButtonProps) {
   return (
     <Button
       size="compact-sm"
       color={color}
+      variant={variant}
       aria-label={`${label}: ${escapeInvisibleCharacters(name)}`}
       loading={action.isPending}
       onClick={() => action.mutate()}
@@ -115,11 +131,11 @@ function RemedyButton({ label, name, action, color }: RemedyButtonProps) {
   );
 }
 
-function BackUpNowButton({ name, cluster }: RemedyProps) {
+function BackUpNowButton({ name, variant, cluster }: RemedyProps) {
   const backupMutation = useBackUp(name);
   return (
     cluster?.status.running === undefined && (
-      <RemedyButton label="Back up now" name={name} action={backupMutation} />
+      <RemedyButton label="Back up now" name={name} variant={variant} action={backupMutation} />
     )
   );
 }
@@ -136,24 +152,30 @@ function ConfirmNewClusterButton({ name }: RemedyProps) {
   return (
     <>
       {isConfirming && (
-        <RemedyButton label="Confirm and back up" name={name} action={backupMutation} color="red.9" />
+        <RemedyButton
+          label="Confirm and back up"
+          name={name}
+          action={backupMutation}
+          color="red.9"
+          variant="filled"
+        />
       )}
       {confirmationToggleButton}
     </>
   );
 }
 
-function AcknowledgeButton({ name, problem }: RemedyProps) {
+function AcknowledgeButton({ name, variant, problem }: RemedyProps) {
   const request = { params: { path: { cluster: name } }, body: { problem: problem.id } };
   const acknowledgeMutation = useMutationWithNotification(
     () => bodyOf(api.POST('/v1/clusters/{cluster}/acknowledgements', request)),
     () => 'The problem is acknowledged.',
   );
-  return <RemedyButton label="Acknowledge" name={name} action={acknowledgeMutation} />;
+  return <RemedyButton label="Acknowledge" name={name} variant={variant} action={acknowledgeMutation} />;
 }
 
 /** Accepts the snapshots that existed when the problem was shown, and no later ones. */
-function AcceptRetentionButton({ name, problem: { store } }: RemedyProps) {
+function AcceptRetentionButton({ name, variant, problem: { store } }: RemedyProps) {
   const path = { cluster: name };
   const { data: retentionPage } = useQuery({
     queryKey: ['clusters', name, 'retention', store],
@@ -175,27 +197,44 @@ function AcceptRetentionButton({ name, problem: { store } }: RemedyProps) {
   );
   return (
     retentionPage?.newest !== undefined && (
-      <RemedyButton label="Accept snapshots" name={name} action={acceptRetentionMutation} />
+      <RemedyButton label="Accept snapshots" name={name} variant={variant} action={acceptRetentionMutation} />
     )
   );
 }
 
-function RunDrillButton({ name, problem }: RemedyProps) {
-  return <RemedyButton label="Run drill" name={name} action={useStartDrill(name, problem.store)} />;
-}
-
-function CheckStoreButton({ name, problem }: RemedyProps) {
+function RunDrillButton({ name, variant, problem }: RemedyProps) {
   return (
-    <RemedyButton label="Check again" name={name} action={useRunMaintenanceTask(problem.store!, 'check')} />
+    <RemedyButton
+      label="Run drill"
+      name={name}
+      variant={variant}
+      action={useStartDrill(name, problem.store)}
+    />
   );
 }
 
-function ResumeScheduleButton({ name, cluster }: RemedyProps) {
+function CheckStoreButton({ name, variant, problem }: RemedyProps) {
+  return (
+    <RemedyButton
+      label="Check again"
+      name={name}
+      variant={variant}
+      action={useRunMaintenanceTask(problem.store!, 'check')}
+    />
+  );
+}
+
+function ResumeScheduleButton({ name, variant, cluster }: RemedyProps) {
   const { isPending, mutate: setSchedulePaused } = useSetSchedulePaused(name);
   // Only a cluster that was added through the API can be resumed here. For other clusters, the Settings tab says where
   // they are defined.
   if (cluster === undefined || getDefinitionSource(cluster) !== 'api') return undefined;
   return (
-    <RemedyButton label="Resume" name={name} action={{ isPending, mutate: () => setSchedulePaused(false) }} />
+    <RemedyButton
+      label="Resume"
+      name={name}
+      variant={variant}
+      action={{ isPending, mutate: () => setSchedulePaused(false) }}
+    />
   );
 }

@@ -1,8 +1,9 @@
 import { type Cluster } from '../api/clusters.ts';
-import { type Problem } from '../api/problems.ts';
+import { isConsequence, listUndoCommands, type Problem } from '../api/problems.ts';
 import { Command } from '../ui/command.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatTruncatedNameList } from '../ui/format.ts';
+import { InlineCode } from '../ui/inline-code.tsx';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { type Tone } from '../ui/status.tsx';
@@ -31,6 +32,10 @@ interface ProblemFindingsProps {
 
 /** The cause and the remedy of each problem, with the buttons that carry the remedy out. */
 export function ProblemFindings({ problems, cluster }: ProblemFindingsProps) {
+  const next = problems.find(
+    (problem) =>
+      problem.severity !== 'info' && problem.endedAt === undefined && !isConsequence(problem, problems),
+  );
   return problems.map((problem) => (
     <Finding
       key={problem.id}
@@ -45,18 +50,36 @@ export function ProblemFindings({ problems, cluster }: ProblemFindingsProps) {
         </>
       }
       message={problem.cause}
-      advice={problem.endedAt === undefined ? problem.remedy : 'Wait for the backups to catch up.'}
-      command={<RevertCommand problem={problem} />}
+      advice={
+        isConsequence(problem, problems)
+          ? 'This is a consequence of another problem in this list.'
+          : problem.endedAt === undefined
+            ? problem.remedy
+            : 'Wait for the backups to catch up.'
+      }
+      isNextStep={problem === next}
+      command={<UndoCommands problem={problem} />}
     >
-      <ProblemActions problem={problem} cluster={cluster} />
+      {!isConsequence(problem, problems) && (
+        <ProblemActions problem={problem} cluster={cluster} isNext={problem === next} />
+      )}
     </Finding>
   ));
 }
 
-/** The console cannot write to a cluster, so it shows the command from the problem's instructions. */
-function RevertCommand({ problem: { instructions = '' } }: { readonly problem: Problem }) {
-  const [command] = /etcd-kloset revert .*/.exec(instructions) ?? [];
-  return command !== undefined && <Command text={command} label="Revert" />;
+/** The console cannot write to a cluster, so it shows the commands from the problem's instructions. */
+function UndoCommands({ problem }: { readonly problem: Problem }) {
+  const commands = listUndoCommands(problem);
+  return (
+    commands.length > 0 && (
+      <>
+        <Command text={commands.join('\n')} label="Revert" />
+        <div className="dim small">
+          <InlineCode text={problem.instructions!.split('\n').at(-1)!} />
+        </div>
+      </>
+    )
+  );
 }
 
 /** The problems of a cluster, preceded by the reason if its health is not known. */

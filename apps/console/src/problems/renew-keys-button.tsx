@@ -6,11 +6,17 @@ import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { type Problem } from '../api/problems.ts';
 
 /** Hands out a new writer key for each cluster that still uses the key from before a rotation. */
-export function RenewKeysButton({ problem: { store, clusters } }: { readonly problem: Problem }) {
+export function RenewKeysButton({
+  problem: { store, clusters },
+  variant,
+}: {
+  readonly problem: Problem;
+  readonly variant: string;
+}) {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <Button size="compact-sm" onClick={() => setOpen(true)}>
+      <Button size="compact-sm" variant={variant} onClick={() => setOpen(true)}>
         Renew keys…
       </Button>
       <Modal
@@ -19,6 +25,7 @@ export function RenewKeysButton({ problem: { store, clusters } }: { readonly pro
         title="Renew keys"
         size="xl"
         closeButtonProps={{ 'aria-label': 'Close' }}
+        attributes={{ header: { role: 'presentation' } }}
       >
         <Stack>
           <Text size="sm">

@@ -6,6 +6,7 @@ import { api } from '../api/client.ts';
 import { Command } from '../ui/command.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatCount, formatCountWithNoun } from '../ui/format.ts';
+import { InlineCode } from '../ui/inline-code.tsx';
 import { escapeInvisibleCharacters, formatResource } from '../ui/printable.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 import { type Tone } from '../ui/status.tsx';
@@ -70,18 +71,20 @@ export function RestoreDialog({ sources, withSecrets = false, omissionNote, onCl
     // Never refetch automatically, because every request adds an entry to the audit log.
     staleTime: 'static',
   });
+  const { included, leftOut = [] } = manifestQuery.data ?? {};
+  const hasOnlyPlainKeys = included?.length === 0 && leftOut.every(({ resource }) => resource === undefined);
   return (
     <Modal
       opened
       onClose={onClose}
       size="xl"
-      title="Restore objects"
+      title={hasOnlyPlainKeys ? 'Restore keys' : 'Restore objects'}
       closeButtonProps={{ 'aria-label': 'Close' }}
       // Without this role, assistive technology would take the dialog's header for the page's banner.
       attributes={{ header: { role: 'presentation' } }}
     >
       <Stack gap="md">
-        <Group gap="lg" align="start">
+        <Group gap="lg" align="start" display={hasOnlyPlainKeys ? 'none' : undefined}>
           <Switch
             label="Include Secrets"
             description={
@@ -117,7 +120,12 @@ export function RestoreDialog({ sources, withSecrets = false, omissionNote, onCl
         </Group>
         {omissionNote !== undefined && <Finding tone="none" title="Not selected" message={omissionNote} />}
         <QueryResult query={manifestQuery}>
-          {(loadedManifest) => <ManifestContents manifest={loadedManifest} />}
+          {(manifest) => (
+            <>
+              {!hasOnlyPlainKeys && <ManifestContents manifest={manifest} />}
+              {manifest.writeBack.length > 0 && <PlainKeys manifest={manifest} />}
+            </>
+          )}
         </QueryResult>
       </Stack>
     </Modal>
@@ -134,7 +142,7 @@ const REASONS: Record<Reason, { readonly tone: Tone; readonly one: string; reado
     tone: 'warning',
     one: 'other key',
     advice:
-      'These values cannot be decoded as Kubernetes objects. Restore them with `etcd-kloset write-back`.',
+      'These values cannot be decoded as Kubernetes objects, so only `etcd-kloset write-back` restores them.',
   },
   owned: {
     tone: 'none',
@@ -142,6 +150,24 @@ const REASONS: Record<Reason, { readonly tone: Tone; readonly one: string; reado
     advice: 'Kubernetes controllers recreate these. Applying them could create duplicates.',
   },
 };
+
+/** Keys outside Kubernetes have no manifest. The command writes them to etcd. */
+function PlainKeys({ manifest: { leftOut, writeBack } }: { readonly manifest: Manifest }) {
+  const keys = leftOut.filter(({ resource }) => resource === undefined);
+  return (
+    <Stack gap="xs">
+      <Text size="sm">
+        To restore {formatCountWithNoun(keys.length, 'key')}, run this on your workstation, with the owner
+        key. It shows a plan, and takes a backup before it writes.
+      </Text>
+      <Command text={writeBack.join('\n')} label="Write back" />
+      <Text size="sm" c="dimmed">
+        <InlineCode text="Add the options that connect to your etcd, such as `--cacert`. Keys that exist now are left alone unless you add `--overwrite`." />
+      </Text>
+      <EntryList label="Selected keys" entries={keys} />
+    </Stack>
+  );
+}
 
 function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
   const { yaml, included, leftOut, remarks, file: downloadFileName, commands } = manifest;

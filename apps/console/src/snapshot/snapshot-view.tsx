@@ -60,7 +60,7 @@ function RestorePointPage({ cluster, store, choice: requestedPoint, tab }: Point
     buildSnapshotPath({ id, cluster, store, atRevision: revision }, target, { time });
   const navigateToPoint = (next: PointChoice): void => {
     const keptParameters = Object.fromEntries(
-      ['key', 'base64', 'prefix', 'search'].map((name) => [name, getUrlParameter(name) || undefined]),
+      ['key', 'base64', 'prefix', 'search', 'view'].map((name) => [name, getUrlParameter(name) || undefined]),
     );
     navigate(
       buildSnapshotPath({ id: next.snapshot, cluster, store, atRevision: next.revision }, 'keys', {

@@ -1,7 +1,7 @@
 import { Button, CopyButton } from '@mantine/core';
 
 /** Placeholders that the user has to replace before running a command. */
-const PLACEHOLDER = /(\b(?:STORE|RESTORED|ONE_NODE|NODE|HOST[123]|ACCESS_KEY_FILE)\b|…)/;
+const PLACEHOLDER = /(\b(?:STORE|RESTORED|ONE_NODE|NODE|HOST[123]|ENDPOINTS|ACCESS_KEY_FILE)\b|…)/;
 
 interface CommandProps {
   /** One command per line. */

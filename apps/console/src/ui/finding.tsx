@@ -11,6 +11,8 @@ export interface FindingProps {
   readonly message: string;
   /** What the user should do about the finding. */
   readonly advice?: string | undefined;
+  /** Emphasises the advice as the first thing to do. */
+  readonly isNextStep?: boolean;
   /** A command that follows the advice. */
   readonly command?: ReactNode;
   /** Buttons and links. */
@@ -18,7 +20,16 @@ export interface FindingProps {
 }
 
 /** A problem or a result, with its status, reason and action on separate lines. */
-export function Finding({ tone, title, note, message, advice, command, children }: FindingProps) {
+export function Finding({
+  tone,
+  title,
+  note,
+  message,
+  advice,
+  isNextStep = false,
+  command,
+  children,
+}: FindingProps) {
   return (
     <div className="finding long" style={{ borderColor: TONE_COLORS[tone] }}>
       <div>
@@ -31,7 +42,8 @@ export function Finding({ tone, title, note, message, advice, command, children 
         <InlineCode text={asSentence(message)} />
       </div>
       {advice !== undefined && (
-        <div className="dim">
+        <div className={isNextStep ? undefined : 'dim'}>
+          {isNextStep && <strong>Next step: </strong>}
           <InlineCode text={advice} />
           {command}
         </div>

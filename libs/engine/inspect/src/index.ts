@@ -95,3 +95,5 @@ export {
   type WriteOutcome,
 } from './write-back/write-back.ts';
 export { listSecretReadProblems } from './keys/unreadable-secrets.ts';
+export { listNamespaces } from './keys/namespace-listing.ts';
+export { buildWriteBackCommands } from './write-back/write-back-commands.ts';

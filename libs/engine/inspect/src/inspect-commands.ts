@@ -89,6 +89,6 @@ export function buildInspectCommands(
 }
 
 /** Formats a key as an argument. A leading hyphen is escaped so that it is not parsed as an option. */
-function formatKeyArgument(key: Uint8Array): string {
+export function formatKeyArgument(key: Uint8Array): string {
   return formatKey(Buffer.from(key).toString('latin1')).replace(/^-/, '\\x2d');
 }

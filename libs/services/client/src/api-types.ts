@@ -1041,6 +1041,28 @@ export interface paths {
     patch?: never;
     trace?: never;
   };
+  '/v1/snapshots/{snapshot}/namespaces': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    /**
+     * Count the Kubernetes objects by namespace and kind
+     * @description No values are read. The list is empty without Kubernetes. The API needs the store’s owner key.
+     *
+     *     Needs the role `reader`.
+     */
+    get: operations['listSnapshotNamespaces'];
+    put?: never;
+    post?: never;
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
   '/v1/snapshots/{snapshot}/pin': {
     parameters: {
       query?: never;
@@ -1070,7 +1092,7 @@ export interface paths {
     };
     /**
      * Get the commands that restore a whole cluster from a snapshot
-     * @description The commands are listed in sequence, and filled in for the distribution, the hosts and the store. Run them on the hosts with the owner key. For a StatefulSet that the controller declared, the first procedure creates a RestoreRun with kubectl instead. The API itself restores nothing.
+     * @description The commands are listed in sequence, and filled in for the distribution, the hosts and the store. The owner key is used only on your workstation. For a StatefulSet that the controller declared, the first procedure creates a RestoreRun with kubectl instead. The API itself restores nothing.
      *
      *     Any API key is sufficient.
      */
@@ -1732,6 +1754,11 @@ export interface components {
       /** @description Access before this time is unknown. Null if the journal covers no part of the period. */
       accessRecordedSince: string | null;
       cluster: string;
+      /**
+       * Format: date-time
+       * @description The RPO, the locks and the days are counted from this time. It is after `from` if the cluster was added later, and equals `to` if it was added after the period.
+       */
+      countedFrom: string;
       days: {
         backups: number;
         /** Format: date */
@@ -1776,6 +1803,8 @@ export interface components {
         to: string;
       } | null;
       rpo: {
+        /** @description The share of the counted time, rounded down. Null if all of that time is unknown. */
+        metPercent: number | null;
         metSeconds: number;
         missedSeconds: number;
         /** @description The RPOs that applied during the period. */
@@ -5721,6 +5750,41 @@ export interface components {
       store: string;
       warnings: string[];
     };
+    NamespacePage: {
+      /**
+       * @description The name of a cluster.
+       * @example prod-1
+       */
+      cluster: string;
+      items: components['schemas']['NamespaceSummary'][];
+      /** @description The cursor of the next page. */
+      next?: string;
+      /**
+       * @description The id of a snapshot.
+       * @example 20261124t193145123z-9f86d081
+       */
+      snapshot: string;
+      /**
+       * @description The name of a store in the configuration.
+       * @example main
+       */
+      store: string;
+    };
+    NamespaceSummary: {
+      /** @description The key of the Namespace object. */
+      key?: string;
+      kinds: {
+        keys: number;
+        /** @description The kind, or the plural and group of a custom resource. */
+        kind: string;
+        /** @description Pass it to `/levels` to list the objects. */
+        prefix: string;
+        /** @description The total size of the values. */
+        size: number;
+      }[];
+      /** @description Empty for the objects without a namespace. */
+      namespace: string;
+    };
     NewCluster: {
       /** @description The only addresses that services connect to, advertised member URLs included: host names with `*`, IP addresses and CIDR ranges, each with an optional `:PORT`. Default: any address. */
       allowedEndpoints?: string[];
@@ -6100,8 +6164,15 @@ export interface components {
       title: string;
     };
     RecoveryWay: {
-      /** @enum {string} */
-      name: 'restore-run' | 'snapshot' | 'ssh' | 'alone' | 'member' | 'folder';
+      /** @description Set if GET /v1/snapshots/{snapshot}/download can replace the first step. Pass it these parameters and the restore point. */
+      download?: {
+        bumpRevision?: number;
+      };
+      /**
+       * @description `alone`, `member` and `folder` are no longer offered, because they need the owner key on a host.
+       * @enum {string}
+       */
+      name: 'restore-run' | 'snapshot' | 'ssh' | 'download' | 'alone' | 'member' | 'folder';
       steps: components['schemas']['RecoveryStep'][];
       title: string;
       /** @description When this procedure applies. */
@@ -6176,6 +6247,8 @@ export interface components {
       remarks: components['schemas']['ManifestRemark'][];
       /** @description The highest revision that was read. */
       revision: number;
+      /** @description The commands that restore the selected keys that are not Kubernetes objects. */
+      writeBack: string[];
       /** @description The objects, in an order that `kubectl apply -f` accepts. */
       yaml: string;
     };
@@ -13142,6 +13215,125 @@ export interface operations {
         };
       };
       /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  listSnapshotNamespaces: {
+    parameters: {
+      query?: {
+        cluster?: string;
+        /** @description The `next` value of the previous page. */
+        cursor?: string;
+        limit?: number;
+        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision. */
+        revision?: number;
+        /** @description The store to use if several have the snapshot. Default: the first reachable one in the configuration. */
+        store?: string;
+      };
+      header?: never;
+      path: {
+        /** @description A snapshot id, or `latest` together with the `cluster` parameter. */
+        snapshot: string;
+      };
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description One page of namespaces, sorted by name. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['NamespacePage'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `snapshot.not-found`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `download.too-many`, `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */

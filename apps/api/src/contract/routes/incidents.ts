@@ -94,6 +94,9 @@ const restoreManifestSchema = z
       .array(z.object({ text: z.string(), keys: z.array(z.string()) }).meta({ id: 'ManifestRemark' }))
       .meta({ description: 'What to know before the objects with these keys are applied.' }),
     file: z.string().meta({ description: 'The name of the file that `commands` read.' }),
+    writeBack: z.array(z.string()).meta({
+      description: 'The commands that restore the selected keys that are not Kubernetes objects.',
+    }),
     commands: z
       .object({
         freeVolumes: z.array(z.string()).meta({

@@ -256,6 +256,41 @@ export const listSnapshotLevels = defineRoute({
   problems: LOOK,
 });
 
+const namespaceSchema = z
+  .object({
+    namespace: z.string().meta({ description: 'Empty for the objects without a namespace.' }),
+    key: z.string().optional().meta({ description: 'The key of the Namespace object.' }),
+    kinds: z.array(
+      z.object({
+        kind: z.string().meta({ description: 'The kind, or the plural and group of a custom resource.' }),
+        prefix: z.string().meta({ description: 'Pass it to `/levels` to list the objects.' }),
+        keys: count,
+        size: bytes.meta({ description: 'The total size of the values.' }),
+      }),
+    ),
+  })
+  .meta({ id: 'NamespaceSummary' });
+
+export const listSnapshotNamespaces = defineRoute({
+  method: 'get',
+  path: '/v1/snapshots/{snapshot}/namespaces',
+  tag,
+  summary: 'Count the Kubernetes objects by namespace and kind',
+  description:
+    'No values are read. The list is empty without Kubernetes. The API needs the store’s owner key.',
+  role: 'reader',
+  audit: READS_KEYS,
+  params: snapshotParams,
+  query: z.strictObject({ ...pageQuery, ...snapshotScope, revision: atRevision }),
+  answers: {
+    200: {
+      description: 'One page of namespaces, sorted by name.',
+      schema: z.object({ ...ofView, items: z.array(namespaceSchema), next }).meta({ id: 'NamespacePage' }),
+    },
+  },
+  problems: LOOK,
+});
+
 export const listKeyVersions = defineRoute({
   method: 'get',
   path: '/v1/snapshots/{snapshot}/versions',

@@ -86,10 +86,19 @@ export const recoverySchema = z
       .array(
         z
           .object({
-            name: z.enum(['restore-run', 'snapshot', 'ssh', 'alone', 'member', 'folder']),
+            name: z
+              .enum(['restore-run', 'snapshot', 'ssh', 'download', 'alone', 'member', 'folder'])
+              .meta({
+                description:
+                  '`alone`, `member` and `folder` are no longer offered, because they need the owner key on a host.',
+              }),
             title: z.string(),
             when: z.string().meta({ description: 'When this procedure applies.' }),
             steps: z.array(stepSchema),
+            download: z.object({ bumpRevision: z.int().optional() }).optional().meta({
+              description:
+                'Set if GET /v1/snapshots/{snapshot}/download can replace the first step. Pass it these parameters and the restore point.',
+            }),
           })
           .meta({ id: 'RecoveryWay' }),
       )
@@ -113,7 +122,7 @@ export const readRecovery = defineRoute({
   tag,
   summary: 'Get the commands that restore a whole cluster from a snapshot',
   description:
-    'The commands are listed in sequence, and filled in for the distribution, the hosts and the store. Run them on the hosts with the owner key. For a StatefulSet that the controller declared, the first procedure creates a RestoreRun with kubectl instead. The API itself restores nothing.',
+    'The commands are listed in sequence, and filled in for the distribution, the hosts and the store. The owner key is used only on your workstation. For a StatefulSet that the controller declared, the first procedure creates a RestoreRun with kubectl instead. The API itself restores nothing.',
   role: 'viewer',
   params: snapshotParams,
   query: z.strictObject({

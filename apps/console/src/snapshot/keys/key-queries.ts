@@ -1,4 +1,4 @@
-import { bodyOf, type components } from '@etcd-kloset/client';
+import { bodyOf, type components, itemsOf } from '@etcd-kloset/client';
 import { queryOptions } from '@tanstack/react-query';
 import { api } from '../../api/client.ts';
 import { type Key } from '../../ui/printable.ts';
@@ -22,6 +22,20 @@ export const keyHistoryQuery = (
         }),
       ),
     staleTime: 60_000,
+  });
+
+export const namespacesQuery = ({ id, cluster, store, atRevision: revision }: RestorePoint) =>
+  queryOptions({
+    queryKey: ['snapshot', id, 'namespaces', store, revision],
+    queryFn: () =>
+      Array.fromAsync(
+        itemsOf((cursor) =>
+          api.GET('/v1/snapshots/{snapshot}/namespaces', {
+            params: { path: { snapshot: id }, query: { cluster, store, revision, limit: 200, cursor } },
+          }),
+        ),
+      ),
+    staleTime: Infinity,
   });
 
 export const keyValueQuery = (

@@ -36,10 +36,20 @@ export function KeyTree({
     loadMore,
   } = useKeyTree(point, prefixAndSearch);
   const [loadMoreError, setLoadMoreError] = useState<unknown>();
+  const toggleSelection = (node: TreeNodeData): void => {
+    const parts = listParts(node);
+    const others = selected.filter((each) => !parts.includes(each));
+    onSelect(selected.length - others.length === parts.length ? others : [...others, ...parts]);
+  };
   const treeController = useTree({
     checkedState: selected as string[],
-    // Binary keys and "Show more" rows have values that start with NUL. They cannot be selected.
-    onCheckedStateChange: (next) => onSelect(next.filter((value) => !value.startsWith('\0'))),
+    // The space bar changes one row. Rows that are not a key or a prefix have values that start with NUL.
+    onCheckedStateChange: (next) => {
+      const addedValue = next.find((value) => value.startsWith('\0'));
+      const node = addedValue === undefined ? undefined : findTreeNode(treeNodes, addedValue);
+      if (node === undefined) onSelect(next);
+      else if ((node.nodeProps as TreeLine).parts !== undefined) toggleSelection(node);
+    },
     checkStrictly: true,
     onLoadChildren: loadFolder,
   });
@@ -51,11 +61,8 @@ export function KeyTree({
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     const { value: focusedNodeValue } = (event.target as HTMLElement).dataset;
-    const node =
-      event.key === 'Enter' && focusedNodeValue !== undefined
-        ? findTreeNode(treeNodes, focusedNodeValue)
-        : undefined;
-    if (node !== undefined) activateNode(node);
+    const node = focusedNodeValue === undefined ? undefined : findTreeNode(treeNodes, focusedNodeValue);
+    if (node !== undefined && event.key === 'Enter') activateNode(node);
   };
   return (
     <QueryResult query={rootFolderQuery}>
@@ -100,13 +107,11 @@ export function KeyTree({
                     node={node}
                     isExpanded={expanded}
                     isLoading={isLoading}
-                    isSelected={selected.includes(node.value)}
+                    isSelected={listParts(node).every((part) => selected.includes(part))}
                     isInSelectedFolder={selected.some(
                       (each) => each.endsWith('/') && node.value.startsWith(each),
                     )}
-                    onToggle={(isOn) =>
-                      isOn ? treeController.checkNode(node.value) : treeController.uncheckNode(node.value)
-                    }
+                    onToggle={() => toggleSelection(node)}
                   />
                   {loadError !== null && (
                     <Text size="xs" c="var(--kloset-error)">
@@ -131,7 +136,7 @@ interface LineProps {
   readonly isSelected: boolean;
   /** Whether the row is a selected folder or lies below one. */
   readonly isInSelectedFolder: boolean;
-  readonly onToggle: (isOn: boolean) => void;
+  readonly onToggle: () => void;
 }
 
 function KeyTreeRow({ node, isExpanded, isLoading, isSelected, isInSelectedFolder, onToggle }: LineProps) {
@@ -149,7 +154,7 @@ function KeyTreeRow({ node, isExpanded, isLoading, isSelected, isInSelectedFolde
         checked={isSelected || isInSelectedFolder}
         disabled={!canBeInManifest(key) || (isInSelectedFolder && !isSelected)}
         onClick={(event) => event.stopPropagation()}
-        onChange={(event) => onToggle(event.currentTarget.checked)}
+        onChange={onToggle}
       />
       <bdi className="tree-name">{node.label}</bdi>
       <span className="tree-size">
@@ -163,6 +168,10 @@ function KeyTreeRow({ node, isExpanded, isLoading, isSelected, isInSelectedFolde
       </span>
     </>
   );
+}
+
+function listParts(node: TreeNodeData): readonly string[] {
+  return (node.nodeProps as TreeLine).parts ?? [node.value];
 }
 
 function findTreeNode(nodes: readonly TreeNodeData[], value: string): TreeNodeData | undefined {

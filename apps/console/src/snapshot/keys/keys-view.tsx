@@ -1,12 +1,16 @@
-import { Group, Anchor, Text, TextInput } from '@mantine/core';
+import { Group, Anchor, Switch, Text, TextInput } from '@mantine/core';
 import { useDebouncedValue } from '@mantine/hooks';
+import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Link } from 'wouter';
 import { useUrlFilters } from '../../ui/filters.tsx';
 import { formatKey } from '../../ui/printable.ts';
+import { ErrorAlert } from '../../ui/error-alert.tsx';
+import { Loading } from '../../ui/query-result.tsx';
 import { CliCommands } from '../cli-commands.tsx';
 import { SelectionBar } from '../restore-dialog.tsx';
 import { type RestorePoint, buildSnapshotPath, useStorePermissions } from '../restore-point.ts';
+import { namespacesQuery } from './key-queries.ts';
 import { KeyTree } from './key-tree.tsx';
 import { ObjectView } from './object-view.tsx';
 
@@ -22,6 +26,10 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
   const [search, setSearch] = useState(getUrlParameter('search'));
   const [debouncedSearch] = useDebouncedValue(search.trim(), 300);
   const [selectedKeys, setSelectedKeys] = useState<readonly string[]>([]);
+  const isUnfiltered = prefix === '' && debouncedSearch === '';
+  const showsEtcdKeys = getUrlParameter('view') === 'keys';
+  const namespaces = useQuery({ ...namespacesQuery(point), enabled: canBrowse && isUnfiltered });
+  const hasNamespaces = isUnfiltered && namespaces.data !== undefined && namespaces.data.length > 0;
   if (!canBrowse) {
     const commandParameters = {
       ...(key !== '' && { key, base64: isKeyBase64 }),
@@ -55,20 +63,38 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
             </Anchor>
           </Group>
         )}
-        <KeyTree
-          key={JSON.stringify([prefix, debouncedSearch])}
-          point={point}
-          range={{ prefix, search: debouncedSearch }}
-          openKey={key}
-          selected={selectedKeys}
-          onSelect={setSelectedKeys}
-          onOpen={(selectedKey) =>
-            setUrlParameters(
-              { key: selectedKey.text, base64: selectedKey.base64 ? 'true' : null },
-              { replace: false },
-            )
-          }
-        />
+        {hasNamespaces && (
+          <Switch
+            mt="xs"
+            label="Show etcd keys, including those outside Kubernetes"
+            checked={showsEtcdKeys}
+            onChange={(event) => setUrlParameters({ view: event.currentTarget.checked ? 'keys' : null })}
+          />
+        )}
+        {isUnfiltered && namespaces.error !== null ? (
+          <ErrorAlert error={namespaces.error} onRetry={namespaces.refetch} />
+        ) : isUnfiltered && namespaces.isPending ? (
+          <Loading />
+        ) : (
+          <KeyTree
+            key={JSON.stringify([prefix, debouncedSearch, showsEtcdKeys])}
+            point={point}
+            range={{
+              prefix,
+              search: debouncedSearch,
+              namespaces: hasNamespaces && !showsEtcdKeys ? namespaces.data : undefined,
+            }}
+            openKey={key}
+            selected={selectedKeys}
+            onSelect={setSelectedKeys}
+            onOpen={(selectedKey) =>
+              setUrlParameters(
+                { key: selectedKey.text, base64: selectedKey.base64 ? 'true' : null },
+                { replace: false },
+              )
+            }
+          />
+        )}
       </div>
       {key === '' ? (
         <Text c="dimmed" size="sm" visibleFrom="md">

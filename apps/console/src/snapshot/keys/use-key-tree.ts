@@ -3,19 +3,21 @@ import { useQuery } from '@tanstack/react-query';
 import { useMemo, useState } from 'react';
 import { api } from '../../api/client.ts';
 import { type RestorePoint } from '../restore-point.ts';
-import { type Loaded, buildTreeNodes } from './tree-nodes.ts';
+import { type Loaded, buildNamespaceNodes, buildTreeNodes, type Namespace } from './tree-nodes.ts';
 
 /** Selects the keys that the tree shows. */
 export interface Range {
   readonly prefix: string;
   /** If it is not empty, the tree is replaced by a flat list of the keys that contain this text. */
   readonly search: string;
+  /** If set, the tree has these namespaces instead of the folders of etcd. */
+  readonly namespaces?: readonly Namespace[] | undefined;
 }
 
 const PAGE_SIZE = 200;
 
 /** Loads the key tree lazily, one folder and one page at a time. */
-export function useKeyTree(point: RestorePoint, { prefix, search }: Range) {
+export function useKeyTree(point: RestorePoint, { prefix, search, namespaces }: Range) {
   const loadFolderPage = (folderPrefix: string, cursor?: string): Promise<Loaded> =>
     bodyOf(
       api.GET('/v1/snapshots/{snapshot}/levels', {
@@ -43,10 +45,12 @@ export function useKeyTree(point: RestorePoint, { prefix, search }: Range) {
   const rootFirstPage = rootFolderQuery.data;
   const treeNodes = useMemo(
     () =>
-      rootFirstPage === undefined
-        ? []
-        : buildTreeNodes({ [prefix]: rootFirstPage, ...listingByFolderPrefix }, prefix),
-    [rootFirstPage, listingByFolderPrefix, prefix],
+      namespaces !== undefined
+        ? buildNamespaceNodes(namespaces, listingByFolderPrefix)
+        : rootFirstPage === undefined
+          ? []
+          : buildTreeNodes({ [prefix]: rootFirstPage, ...listingByFolderPrefix }, prefix),
+    [rootFirstPage, listingByFolderPrefix, prefix, namespaces],
   );
   return {
     root: rootFolderQuery,

@@ -1,8 +1,9 @@
 import { sampleSummary } from '@etcd-kloset/snapshot-io/testing';
-import { detectDistribution } from './detect-distribution.ts';
+import { detectDistribution, RECOVERED_DISTRIBUTIONS } from './detect-distribution.ts';
 import { listRecoveryProcedures } from './recovery-procedures.ts';
 
 const store = { address: '/srv/backups', id: '00', kind: 'local', hasIdentity: true } as const;
+const download = { file: 'prod.db', bumpRevision: 1_000_000_000 };
 const kubernetes = { keys: 1, encrypted: [] };
 
 function withFiles(...names: readonly string[]) {
@@ -39,7 +40,7 @@ describe('the recovery commands', () => {
 
   it('start on the host that the snapshot was read from, or on the chosen one', async () => {
     const first = async (host?: string) =>
-      (await listRecoveryProcedures(two, store, { distribution: 'k3s', host })).hosts.map(
+      (await listRecoveryProcedures(two, store, { ...download, distribution: 'k3s', host })).hosts.map(
         ({ address }) => address,
       );
     expect(await first()).toEqual(['10.0.0.2', '10.0.0.1']);
@@ -48,22 +49,38 @@ describe('the recovery commands', () => {
   });
 
   it('include one that recovers all hosts over ssh', async () => {
-    const { ways } = await listRecoveryProcedures(two, store, { distribution: 'kubeadm' });
+    const { ways } = await listRecoveryProcedures(two, store, { ...download, distribution: 'kubeadm' });
     expect(ways.find(({ name }) => name === 'ssh')?.steps.at(-1)?.command).toContain(' --ssh b,a ');
   });
 
+  it.each(RECOVERED_DISTRIBUTIONS)(
+    'use the owner key only on the workstation with %s',
+    async (distribution) => {
+      const { ways } = await listRecoveryProcedures(two, store, { ...download, distribution });
+      const steps = ways
+        .flatMap((way) => way.steps)
+        .filter(({ command }) => command.includes('identity.txt'));
+      expect(steps.map(({ on }) => on)).toEqual(['elsewhere', 'elsewhere']);
+      expect(ways[1]!.steps.map(({ command }) => command).join()).toMatch(/--bump-revision.1000000000/);
+    },
+  );
+
   it('use the configured data directory of K3s', async () => {
     const { ways } = await listRecoveryProcedures(withFiles('data/k3s/server/token'), store, {
+      ...download,
       distribution: 'k3s',
     });
-    const commands = ways[0]!.steps.map(({ command }) => command).join('\n');
+    const commands = ways[1]!.steps.map(({ command }) => command).join('\n');
     expect(commands).toContain('k3s server --data-dir=/data/k3s --server= --cluster-reset');
   });
 
   it('quote all text from the snapshot record', async () => {
     const evil = withMembers(['$(x)', "https://a'b$(x);c:2380"], ["'; x '", 'no URL']);
     for (const distribution of ['kubeadm', 'k3s', 'talos', 'etcd'] as const) {
-      const { ways } = await listRecoveryProcedures({ ...evil, cluster: '`x`' }, store, { distribution });
+      const { ways } = await listRecoveryProcedures({ ...evil, cluster: '`x`' }, store, {
+        ...download,
+        distribution,
+      });
       const commands = ways.flatMap(({ steps }) => steps.map(({ command }) => command));
       // Remove the quoted parts, which a shell does not interpret.
       const bare = commands.join('\n').replace(/'[^']*'|\\'/g, '');

@@ -1,7 +1,8 @@
 import { findReachableAddress, type HandoverStep, type OwnRestore } from '@etcd-kloset/hosts';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { formatShellCommand } from '@etcd-kloset/snapshot-io';
-import { formatInitialCluster } from '../data-dir/initial-cluster.ts';
+import { newClusterToken } from '../data-dir/initial-cluster.ts';
+import { buildEtcdutlCommands } from '../etcdutl-commands.ts';
 import { getDistribution, type RecoveredDistribution } from './detect-distribution.ts';
 import {
   listStoreAccessSetupCommands,
@@ -32,10 +33,12 @@ interface RecoveryStep {
 }
 
 export interface RecoveryProcedure {
-  readonly name: 'restore-run' | 'snapshot' | 'ssh' | 'alone' | 'member' | 'folder';
+  readonly name: 'restore-run' | 'ssh' | 'snapshot' | 'download';
   readonly title: string;
   readonly when: string;
   readonly steps: readonly RecoveryStep[];
+  /** Set if a download from the API can replace the first step. The bump is the one to write into the file. */
+  readonly download?: { readonly bumpRevision?: number | undefined };
 }
 
 interface RecoveryChoices extends RestorePointChoice {
@@ -44,45 +47,43 @@ interface RecoveryChoices extends RestorePointChoice {
   readonly storeName?: string | undefined;
   /** The name or address of the host to restore first. Default: the host that the snapshot was read from. */
   readonly host?: string | undefined;
+  /** The name of the downloaded snapshot file. */
+  readonly file: string;
+  /** See `planRevisionBump`. */
+  readonly bumpRevision: number;
 }
 
 /**
  * Lists the procedures that restore a whole cluster from a snapshot, with their commands. The usual one is
- * first.
+ * first. None of them puts an owner key on a host, because that key decrypts every cluster in the store.
  */
 export async function listRecoveryProcedures(
   summary: SnapshotSummary,
   store: StoreDescription,
   choices: RecoveryChoices,
 ): Promise<{ readonly hosts: readonly RecoveryHost[]; readonly ways: readonly RecoveryProcedure[] }> {
-  const { distribution } = choices;
   const hosts = listRecoveryHosts(summary, choices.host);
   const commands = buildCommands(summary, store, choices);
-  const { ownRestore, detection } = getDistribution(distribution);
-  const isInPlace = ownRestore === undefined;
-  const preparationSteps = buildPreparationSteps(
-    store,
-    commands,
-    isInPlace ? 'all' : detection === undefined ? 'elsewhere' : 'first',
-  );
-  const procedures = isInPlace
-    ? buildInPlaceProcedures(distribution, commands, preparationSteps, hosts)
-    : await buildDistributionProcedures(summary, distribution, ownRestore, commands, preparationSteps, hosts);
+  const { ownRestore } = getDistribution(choices.distribution);
+  const procedures =
+    ownRestore === undefined
+      ? buildInPlaceProcedures(summary, choices, commands, hosts)
+      : await buildDistributionProcedures(summary, choices, ownRestore, commands, hosts);
   const { storeName } = choices;
   const restoreRunProcedures =
     storeName === undefined ? [] : listRestoreRunProcedures(summary, storeName, choices);
   return {
     hosts,
-    ways: [...restoreRunProcedures, ...procedures].map(({ steps, ...procedureFields }) => ({
+    ways: [...restoreRunProcedures, ...procedures].map(({ steps, ...procedureFields }: Way) => ({
       ...procedureFields,
       steps: steps
         .filter(({ on: hostSelector }) => hostSelector !== 'others' || hosts.length !== 1)
-        .map((step) => ({ ...step, hosts: selectStepHosts(step.on, hosts) })),
+        .map((step) => ({ hosts: selectStepHosts(step.on, hosts), ...step })),
     })),
   };
 }
 
-type Step = Omit<RecoveryStep, 'hosts'>;
+type Step = Omit<RecoveryStep, 'hosts'> & Partial<Pick<RecoveryStep, 'hosts'>>;
 type Way = Omit<RecoveryProcedure, 'steps'> & { readonly steps: readonly Step[] };
 type Commands = ReturnType<typeof buildCommands>;
 
@@ -125,233 +126,180 @@ function selectStepHosts(
   }
 }
 
-/** Builds the etcd-kloset commands of a recovery, in the form that the manual uses. */
+/** Builds the commands for the workstation. Each begins with the lines that give it access to the store. */
 function buildCommands({ id, cluster }: SnapshotSummary, store: StoreDescription, choices: RecoveryChoices) {
-  const { reference: snapshotReference = id } = choices;
-  const storeFlags = buildStoreAndKeyArguments(store);
-  const storeAndClusterFlags = [...storeFlags, '--cluster', cluster];
-  const pointArguments = buildRestorePointArguments(choices);
-  const formatCommand = (...words: readonly string[]): string =>
-    formatShellCommand(['etcd-kloset', ...words]);
-  return {
-    snapshots: formatCommand('snapshots', ...storeAndClusterFlags),
-    recover: (...extraArguments: readonly string[]) =>
-      formatCommand(
-        'recover',
-        snapshotReference,
-        ...extraArguments,
-        ...storeAndClusterFlags,
-        ...pointArguments,
-      ),
-    goOnFromMember: formatCommand('recover', '--from-member', ...storeAndClusterFlags),
-    follow: formatCommand('recover', ...storeFlags, '--recovery-plan', 'etcd-recovery-plan.txt'),
-    restore: (...extraArguments: readonly string[]) =>
-      formatCommand(
-        'restore',
-        snapshotReference,
-        ...storeAndClusterFlags,
-        ...pointArguments,
-        ...extraArguments,
-      ),
-  };
+  const { reference = id } = choices;
+  const source = [
+    ...buildStoreAndKeyArguments(store),
+    '--cluster',
+    cluster,
+    ...buildRestorePointArguments(choices),
+  ];
+  const build =
+    (command: string) =>
+    (...options: readonly string[]): string =>
+      [
+        ...listStoreAccessSetupCommands(store),
+        formatShellCommand(['etcd-kloset', command, reference, ...options, ...source]),
+      ].join('\n');
+  return { recover: build('recover'), restore: build('restore') };
 }
 
-const INSTALL_COMMANDS = [
-  'mkdir -p /opt/etcd-kloset && tar -xzf etcd-kloset-*-linux-x64.tar.gz -C /opt/etcd-kloset --strip-components=1',
-  'export PATH=$PATH:/opt/etcd-kloset',
-];
+function listSshDestinations(hosts: readonly RecoveryHost[]): string[] {
+  return hosts.length === 0 ? ['HOST1'] : hosts.map(({ name }) => name);
+}
 
-function buildPreparationSteps(
-  store: StoreDescription,
-  { snapshots: listSnapshotsCommand }: Commands,
-  hostSelector: RecoveryStep['on'],
-): Step[] {
-  const keyFileNamePhrase = store.hasIdentity ? 'identity.txt' : 'the file passphrase';
-  return [
-    {
-      title: 'Install the program and copy the key',
-      on: hostSelector,
-      command: [...INSTALL_COMMANDS, ...listStoreAccessSetupCommands(store)].join('\n'),
-      next: `Run this as root, in a folder with the program archive and ${keyFileNamePhrase} (the owner key). A host that took backups already has the program.`,
-    },
-    {
-      title: 'Check the store and the key',
-      on: hostSelector,
-      command: listSnapshotsCommand,
-      next: 'The command lists the snapshots of the cluster.',
-    },
-  ];
+const SSH = {
+  name: 'ssh',
+  title: 'Recover over SSH',
+  when: 'Your workstation reaches the hosts with ssh. The owner key and the credentials stay on the workstation.',
+} as const;
+const SSH_NAMES = 'The hosts have the names of the etcd members, so replace those that ssh does not know.';
+
+const DOWNLOAD = {
+  name: 'download',
+  title: 'Download the snapshot',
+  when: 'You restore a snapshot file with the usual tools. The hosts need neither etcd-kloset nor a key.',
+} as const;
+
+function buildDownloadStep(commands: Commands, file: string, bumpRevision?: number): Step {
+  const bumpOptions = bumpRevision === undefined ? [] : ['--bump-revision', String(bumpRevision)];
+  return {
+    title: 'Get the snapshot file',
+    on: 'elsewhere',
+    command: commands.restore('--output', file, ...bumpOptions),
+    next: 'The file contains all data of the cluster, including its secrets. Delete every copy afterwards.',
+  };
 }
 
 /** The procedures for distributions whose etcd etcd-kloset restores in place. */
 function buildInPlaceProcedures(
-  distribution: RecoveredDistribution,
+  summary: SnapshotSummary,
+  { distribution, file, bumpRevision }: RecoveryChoices,
   commands: Commands,
-  preparationSteps: readonly Step[],
   hosts: readonly RecoveryHost[],
 ): Way[] {
-  const otherHostsStep: Step = {
-    title: 'Recover the other hosts',
-    on: 'others',
-    command: commands.follow,
-    next: 'Use /var/lib/etcd-kloset/etcd-recovery-plan.txt from the first host. Recover the hosts one after another without delay. etcd becomes available once a majority is recovered.',
-  };
-  const finalCheckSteps = buildFinalCheckSteps(distribution);
-  const undoHint = '`etcd-kloset recover --undo` returns the host to its previous state.';
+  const destinations = listSshDestinations(hosts);
+  const memberCommands = buildEtcdutlCommands(
+    { summary },
+    { file, token: newClusterToken(summary.id), bumpRevision },
+  );
   return [
     {
-      name: 'snapshot',
-      title: 'From this snapshot',
-      when: 'The hosts still exist, but etcd is down or contains bad data.',
+      ...SSH,
       steps: [
-        ...preparationSteps,
-        {
-          title: 'Recover the first host',
-          on: 'first',
-          command: commands.recover(),
-          next: `The command shows each step, and asks before it does anything. ${undoHint}`,
-        },
-        otherHostsStep,
-        ...finalCheckSteps,
-      ],
-    },
-    {
-      name: 'ssh',
-      title: 'All hosts at once, over SSH',
-      when: 'Your workstation reaches the hosts with ssh. The key and the credentials stay on the workstation.',
-      steps: [
-        ...preparationSteps.map((step): Step => ({ ...step, on: 'elsewhere' })),
         {
           title: 'Recover all hosts',
           on: 'elsewhere',
-          command: commands.recover('--ssh', hosts.map(({ name }) => name).join(',') || 'HOSTS'),
-          next: 'The command shows one plan and asks once, then checks that the cluster works. Run the same command again to resume the recovery, or add `--undo` to revert it.',
+          command: commands.recover('--ssh', destinations.join(',')),
+          next:
+            `${SSH_NAMES} The command diagnoses the hosts, shows one plan and asks before it changes anything. ` +
+            'If some hosts are permanently lost, add `--drop-other-members`. Run it again to resume, or add `--undo` to revert it.',
         },
       ],
     },
     {
-      name: 'alone',
-      title: 'Most hosts are gone',
-      when: 'First stop etcd and the API server on all other hosts, and make sure that none restarts with its old disk. Otherwise two clusters would accept writes.',
+      ...DOWNLOAD,
+      download: {},
       steps: [
-        ...preparationSteps.map((step): Step => ({ ...step, on: 'first' })),
+        buildDownloadStep(commands, file),
         {
-          title: 'Create a cluster with only this host',
-          on: 'first',
-          command: commands.recover('--drop-other-members'),
-          next: `The command asks before it does anything. At the end it prints how the other hosts, or new ones, can join. ${undoHint}`,
+          title: 'Copy the file to the hosts',
+          on: 'elsewhere',
+          command: destinations.map((host) => formatCopyCommand(file, host, `./${file}`)).join('\n'),
+          next: SSH_NAMES,
         },
-        ...finalCheckSteps,
+        ...memberCommands.map(({ name, command }, index): Step => ({
+          title: `Create the data directory of ${name ?? 'each member'}`,
+          on: 'all',
+          hosts: hosts.filter((host) => name === undefined || host.name === name),
+          command,
+          next:
+            index < memberCommands.length - 1
+              ? 'Run this as root. It does not change the running etcd.'
+              : 'Run this as root. Then stop etcd and its clients, such as the API servers, on all hosts. Replace each data directory with the new one, and start them again.',
+        })),
+        ...buildFinalCheckSteps(distribution),
       ],
     },
-    {
-      name: 'member',
-      title: 'A member can still be read',
-      when: 'Its data is newer than any backup, so only seconds of writes are lost. Do not use this to undo a bad write, because the member has that write too.',
-      steps: [
-        ...preparationSteps,
-        {
-          title: 'Recover from the data of that member',
-          on: 'first',
-          command: commands.goOnFromMember,
-          next: `Run this on the host of that member. Its data is first stored as a snapshot. ${undoHint}`,
-        },
-        otherHostsStep,
-        ...finalCheckSteps,
-      ],
-    },
-    ...(distribution === 'etcd' ? [buildDataDirProcedure(commands, preparationSteps, hosts)] : []),
   ];
 }
 
-/** The procedure for an etcd that is started by neither a systemd unit nor a static pod. */
-function buildDataDirProcedure(
-  commands: Commands,
-  preparationSteps: readonly Step[],
-  hosts: readonly RecoveryHost[],
-): Way {
-  return {
-    name: 'folder',
-    title: 'Into a data directory',
-    when: 'You want to start etcd on the snapshot yourself.',
-    steps: [
-      ...preparationSteps,
-      {
-        title: 'Create the data directory',
-        on: 'first',
-        command: commands.restore('--data-dir', '/var/lib/etcd-restored', ...buildMemberArguments(hosts)),
-        next: 'The output gives the command for each other member, with the token that they all need, and explains how to start etcd.',
-      },
-    ],
-  };
+/** Copies a file so that only its owner can read it. */
+function formatCopyCommand(file: string, host: string, target: string, sudo: readonly string[] = []): string {
+  const install = formatShellCommand([...sudo, 'install', '-D', '-m', '600', '/dev/stdin', target]);
+  return `${formatShellCommand(['ssh', '--', host, install])} < ${formatShellCommand([file])}`;
 }
 
-function buildMemberArguments(hosts: readonly RecoveryHost[]): string[] {
-  const [firstHost] = hosts;
-  if (firstHost === undefined) return [];
-  const members = new Map(hosts.map(({ name, peerUrls }) => [name, peerUrls]));
-  return ['--name', firstHost.name, '--initial-cluster', formatInitialCluster(members)];
-}
-
-/**
- * The procedures for distributions that restore etcd themselves. etcd-kloset writes the snapshot where their own tools
- * expect it.
- */
+/** The procedures for distributions that restore etcd themselves, from a snapshot file. */
 async function buildDistributionProcedures(
   summary: SnapshotSummary,
-  distribution: RecoveredDistribution,
+  { distribution, file, bumpRevision }: RecoveryChoices,
   ownRestore: OwnRestore,
   commands: Commands,
-  preparationSteps: readonly Step[],
   hosts: readonly RecoveryHost[],
 ): Promise<Way[]> {
-  const [firstHost] = hosts;
   const procedure = await ownRestore.buildProcedure({
     snapshot: summary,
-    member: { peerUrls: firstHost?.peerUrls ?? [] },
+    member: { peerUrls: hosts[0]?.peerUrls ?? [] },
     nodes: hosts.flatMap(({ address }) => (address === undefined ? [] : [address.replaceAll(/[[\]]/g, '')])),
   });
-  const toSteps = (steps: readonly HandoverStep[]): Step[] =>
-    steps.map(({ title, on: hostSelector, command, why }) => ({
-      title,
-      on: hostSelector,
-      command,
-      next: why,
-    }));
-  const lacksShell = getDistribution(distribution).detection === undefined;
-  const writeSnapshotStep: Step = {
-    title: 'Write the snapshot where the distribution expects it',
-    on: lacksShell ? 'elsewhere' : 'first',
-    command: lacksShell ? commands.recover('--distribution', distribution) : commands.recover(),
-    next: [
-      `The command asks first, writes ${procedure.folder}/${procedure.file}, and prints the next steps.`,
-      ...(procedure.caveat === undefined ? [] : [procedure.caveat]),
-      ...procedure.needs.map(
-        ({ path, what: requiredFileDescription }) => `Also required: ${path}, ${requiredFileDescription}.`,
-      ),
-    ].join(' '),
-  };
-  const steps = toSteps(procedure.commands);
-  const { commandsBeforeSnapshot = 0 } = procedure;
-  const finalCheckSteps = buildFinalCheckSteps(distribution);
+  const ownSteps = [
+    ...procedure.commands.map(({ title, on, command, why }): Step => ({ title, on, command, next: why })),
+    ...buildFinalCheckSteps(distribution),
+  ];
+  const target = `${procedure.folder}/${procedure.file}`;
+  const requirements = [
+    ...(procedure.caveat === undefined ? [] : [procedure.caveat]),
+    ...procedure.needs.map(({ path, what }) => `Also required: ${path}, ${what}.`),
+  ].join(' ');
+  const hasShell = getDistribution(distribution).detection !== undefined;
+  const [firstHost] = listSshDestinations(hosts) as [string];
+  const usualProcedure: Way = hasShell
+    ? {
+        ...SSH,
+        steps: [
+          {
+            title: 'Get the commands for these hosts',
+            on: 'elsewhere',
+            command: commands.recover('--ssh', firstHost),
+            next: `${SSH_NAMES} The command changes nothing. It inspects the host, and prints the distribution's restore commands with that host's settings. Run them in order.`,
+          },
+        ],
+      }
+    : {
+        name: 'snapshot',
+        title: 'Recover from your workstation',
+        when: 'The owner key and the credentials stay on the workstation.',
+        steps: [
+          {
+            title: 'Write the snapshot file',
+            on: 'elsewhere',
+            command: commands.recover('--distribution', distribution),
+            next: `The command asks first, writes ${target}, and prints the next steps. ${requirements}`,
+          },
+          ...ownSteps,
+        ],
+      };
+  // These distributions do not bump the revision themselves.
+  const bumpInFile = bumpRevision === 0 ? undefined : bumpRevision;
   return [
+    usualProcedure,
     {
-      name: 'snapshot',
-      title: 'From this snapshot',
-      when: 'etcd is down or contains bad data.',
+      ...DOWNLOAD,
+      download: { bumpRevision: bumpInFile },
       steps: [
-        ...preparationSteps,
-        ...steps.slice(0, commandsBeforeSnapshot),
-        writeSnapshotStep,
-        ...steps.slice(commandsBeforeSnapshot),
-        ...finalCheckSteps,
+        buildDownloadStep(commands, file, bumpInFile),
+        {
+          title: 'Put the file where the distribution expects it',
+          on: 'elsewhere',
+          command: hasShell
+            ? formatCopyCommand(file, firstHost, target, ['sudo'])
+            : formatShellCommand(['mv', '--', file, target]),
+          next: requirements,
+        },
+        ...ownSteps,
       ],
-    },
-    {
-      name: 'member',
-      title: 'A member can still be read',
-      when: 'Its data is newer than any backup, so only seconds of writes are lost. Do not use this to undo a bad write, because the member has that write too.',
-      steps: [...toSteps(procedure.withoutBackup), ...finalCheckSteps],
     },
   ];
 }
@@ -363,7 +311,7 @@ function buildFinalCheckSteps(distribution: RecoveredDistribution): Step[] {
     {
       title: 'Check that the cluster works',
       ...finalCheck,
-      next: 'Then remove the owner key from the hosts, and take a new backup of the cluster.',
+      next: 'Then take a new backup of the cluster.',
     },
   ];
 }

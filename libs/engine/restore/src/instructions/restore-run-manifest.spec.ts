@@ -60,9 +60,15 @@ describe('the StatefulSet of a declared cluster', () => {
 
 describe('the procedure with a RestoreRun', () => {
   async function listCommands(choices: object = {}): Promise<string[]> {
-    const all = { distribution: 'kubeadm', storeName: 'main', ...choices } as const;
+    const all = {
+      distribution: 'kubeadm',
+      storeName: 'main',
+      file: 'prod.db',
+      bumpRevision: 0,
+      ...choices,
+    } as const;
     const { ways } = await listRecoveryProcedures(payments, store, all);
-    expect(ways.map(({ name }) => name).slice(0, 2)).toEqual(['restore-run', 'snapshot']);
+    expect(ways.map(({ name }) => name).slice(0, 2)).toEqual(['restore-run', 'ssh']);
     return ways[0]!.steps.map(({ command }) => command);
   }
 

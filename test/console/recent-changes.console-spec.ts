@@ -1,0 +1,33 @@
+import { temporaryFolder } from '@etcd-kloset/testing';
+import { type components } from '@etcd-kloset/client';
+import { goTo } from './support/browser.ts';
+import { describeConsole } from './support/describe-console.ts';
+import { createWorkstation } from './support/workstation.ts';
+
+const folder = temporaryFolder();
+
+await describeConsole('the tab "Recent changes"', (fixture) => {
+  it('shows the same bursts, changes and commands as `revert`', async () => {
+    const workstation = await createWorkstation(folder, fixture.demo, { PATH: process.env['PATH']! });
+    const output = await workstation.run(
+      `etcd-kloset revert --list --since '24h ago' --store ${fixture.demo.state}/store --cluster shop-us --key-file identity.txt --json`,
+    );
+    const { bursts } = JSON.parse(output) as { bursts: components['schemas']['Bursts']['items'] };
+    expect(bursts.flatMap(({ changes }) => changes.map(({ object }) => object)).join()).toContain('vouchers');
+
+    const page = await fixture.open('adminKey');
+    await goTo(page, 'clusters/shop-us/changes?since=24h ago');
+    for (const summary of await page.locator('.finding summary').all()) await summary.click();
+    const shown = await page.locator('.finding').all();
+    expect(shown).toHaveLength(bursts.length);
+    for (const [index, { summary, changes, command }] of bursts.toReversed().entries()) {
+      const burst = shown[index]!;
+      expect(await burst.innerText()).toContain(summary);
+      expect((await burst.getByLabel('Changes').innerText()).split('\n').map((line) => line.trim())).toEqual(
+        changes.map(({ change, object, fields }) => `${change} ${object} ${fields.join(', ')}`.trim()),
+      );
+      // The console does not know where the user keeps the owner key.
+      expect(await burst.getByLabel('Revert').innerText()).toBe(command.replace(' --key-file identity.txt', ''));
+    }
+  });
+});
