@@ -28,7 +28,7 @@ const PICTURES: readonly Picture[] = [
     view: '',
     as: 'adminKey',
     schemes: ['light', 'dark'],
-    height: 480,
+    height: 630,
     act: async (page) => {
       // The rows are sorted again only after a reload.
       await page.getByText('Mass deletion').first().waitFor({ timeout: 120_000 });

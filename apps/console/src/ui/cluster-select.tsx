@@ -1,4 +1,4 @@
-import { Select } from '@mantine/core';
+import { NativeSelect } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { clustersQuery } from '../api/clusters.ts';
 import { escapeInvisibleCharacters } from './printable.ts';
@@ -13,16 +13,14 @@ export function ClusterSelect({ value, onChange }: ClusterSelectProps) {
   // A removed cluster still has snapshots and events, so the URL may name a cluster that is not in the list.
   const clusterNames = new Set([...clusters.map(({ name }) => name), ...(value === '' ? [] : [value])]);
   return (
-    <Select
+    <NativeSelect
       label="Cluster"
-      placeholder="All"
-      data={[...clusterNames].map((name) => ({ value: name, label: escapeInvisibleCharacters(name) }))}
-      value={value === '' ? null : value}
-      onChange={onChange}
-      searchable
-      clearable
-      limit={100}
-      nothingFoundMessage="No such cluster"
+      data={[
+        { value: '', label: 'All' },
+        ...[...clusterNames].map((name) => ({ value: name, label: escapeInvisibleCharacters(name) })),
+      ]}
+      value={value}
+      onChange={(event) => onChange(event.currentTarget.value || null)}
       w={{ base: '100%', xs: 260 }}
     />
   );

@@ -25,8 +25,6 @@ export const theme = createTheme({
   components: {
     Button: Button.extend({ defaultProps: { fw: 500 } }),
     Notification: { defaultProps: { closeButtonProps: { 'aria-label': 'Close' } } },
-    // Render the options of a drop-down only while it is open.
-    Select: { defaultProps: { comboboxProps: { keepMounted: false } } },
   },
   headings: {
     fontWeight: '600',

@@ -159,7 +159,7 @@ function buildResetCommand(
 
 function describeResetFlags(kind: RancherKind, server: EmbeddingServer | undefined): string {
   if (server === undefined)
-    return `It also needs the flags and variables of ${SERVICES[kind]}, such as --node-ip. On the server, \`recover\` prints the command with them.`;
+    return `It also needs the flags and variables of ${SERVICES[kind]}, such as --node-ip. \`recover --ssh\` prints the command with them.`;
   if (server.command === undefined)
     return `No start command was found in ${SERVICES[kind]}. If the server is started with flags or variables, such as --node-ip, add them.`;
   const { secretNames } = server.command;
