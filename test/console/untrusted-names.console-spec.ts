@@ -73,7 +73,7 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
       'events',
     ]) {
       await goTo(page, view);
-      await check(view, page.getByText(MARKUP));
+      await check(view, page.getByText(MARKUP).filter({ visible: true }));
     }
 
     await goTo(page, `clusters/${cluster}`);
