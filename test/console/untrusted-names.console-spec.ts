@@ -126,8 +126,17 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
     expect((await fetch(`${etcdUrl}/v3/kv/deleterange`, { method: 'POST', body })).status).toBe(200);
     await backupThroughApi({ apiUrl: fixture.demo.address, apiKey: fixture.demo.adminKey }, NAME);
     const accept = page.getByRole('button', { name: 'Accept snapshots' });
+    await page.getByRole('button', { name: 'Acknowledge:' }).waitFor();
+    expect(await accept.count()).toBe(0);
+    // The hold has its own remedy only once the deletion that caused it is no longer listed, which takes a day.
+    await page.route('**/v1/problems?*', async (route) => {
+      const { items } = (await (await route.fetch()).json()) as { items: { code: string }[] };
+      await route.fulfill({ json: { items: items.filter(({ code }) => code !== 'etcd.mass-deletion') } });
+    });
+    await page.reload();
     await accept.click();
     await accept.waitFor({ state: 'detached' });
+    await page.unrouteAll({ behavior: 'wait' });
   });
 });
 
