@@ -21,20 +21,20 @@ export async function buildWriteBackCommands(
 ): Promise<string[]> {
   const selectedKeys = new Set(entries.map(({ latin1Key }) => latin1Key));
   const folders = new Set([...selectedKeys].map(getFolder));
-  const neighbours = areDeleted
-    ? ((await view.listDeletedKeys?.(() => true, true)) ?? [])
-    : await listExistingKeys(view);
-  // A folder keeps the command short, but it must not bring back a key that was not selected.
+  const existingKeys = await listExistingKeys(view);
+  const deletedKeys = areDeleted ? ((await view.listDeletedKeys?.(() => true, true)) ?? []) : [];
+  // A folder keeps the command short, but it must not bring back a key that was not selected, and an
+  // existing key may have been deleted since.
   for (const {
     entry: { latin1Key },
-  } of neighbours)
+  } of [...existingKeys, ...deletedKeys])
     if (!selectedKeys.has(latin1Key))
       for (let end = latin1Key.indexOf('/'); end >= 0; end = latin1Key.indexOf('/', end + 1))
         folders.delete(latin1Key.slice(0, end + 1));
   for (const folder of folders)
     if (folder.length <= 1 || view.kubernetesPrefixes.some((prefix) => prefix.startsWith(folder)))
       folders.delete(folder);
-  const groups = groupByRevision(neighbours.filter(({ entry }) => selectedKeys.has(entry.latin1Key)));
+  const groups = groupByRevision((areDeleted ? deletedKeys : existingKeys).filter(({ entry }) => selectedKeys.has(entry.latin1Key)));
   return groups.map(({ revision, keys }) => {
     // With several revisions, a folder would bring back older versions of the other groups' keys.
     const names = keys.map((key) =>
