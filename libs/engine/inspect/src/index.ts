@@ -96,4 +96,4 @@ export {
 } from './write-back/write-back.ts';
 export { listSecretReadProblems } from './keys/unreadable-secrets.ts';
 export { listNamespaces } from './keys/namespace-listing.ts';
-export { buildWriteBackCommands } from './write-back/write-back-commands.ts';
+export { buildWriteBackCommands } from './write-back-commands.ts';

@@ -1,4 +1,4 @@
-import { type KeyEntry, type KeyView } from '../keys/key-view.ts';
+import { type KeyEntry, type KeyView } from './keys/key-view.ts';
 import { buildWriteBackCommands } from './write-back-commands.ts';
 
 const store = { address: '/srv', id: '00', kind: 'local', hasIdentity: true } as const;

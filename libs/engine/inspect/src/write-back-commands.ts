@@ -1,7 +1,7 @@
 import { buildStoreAndKeyArguments, type StoreDescription } from '@etcd-kloset/restore';
 import { formatShellCommand } from '@etcd-kloset/snapshot-io';
-import { formatKeyArgument } from '../inspect-commands.ts';
-import { type DeletedKey, type KeyEntry, type KeyView } from '../keys/key-view.ts';
+import { formatKeyArgument } from './inspect-commands.ts';
+import { type DeletedKey, type KeyEntry, type KeyView } from './keys/key-view.ts';
 
 interface WriteBackSource {
   readonly snapshot: string;
