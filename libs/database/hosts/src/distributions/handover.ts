@@ -37,8 +37,6 @@ export interface Handover {
   readonly staticPodArchive?: string;
   /** Set if the procedure replaces the API server's EncryptionConfiguration with that of the backup. */
   readonly restoresEncryptionConfig?: boolean;
-  /** How many of the commands should run before the snapshot file is written. Default: none. */
-  readonly commandsBeforeSnapshot?: number;
   /** What the reader must know if the procedure was built without inspecting the host. */
   readonly caveat?: string;
   readonly commands: readonly HandoverStep[];

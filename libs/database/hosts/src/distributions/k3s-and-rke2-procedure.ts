@@ -106,7 +106,6 @@ export function buildRancherProcedure(kind: RancherKind, request: HandoverReques
     ],
     // The reset writes the files in cred/ from the bootstrap data in the snapshot.
     restoresEncryptionConfig: member.apiServer?.encryptionConfig?.startsWith(`${serverDir}/cred/`) ?? true,
-    commandsBeforeSnapshot: stopSteps.length,
     commands: [
       ...stopSteps,
       // Without --etcd-s3=false, a server that stores snapshots in S3 would look for the path there.
