@@ -110,12 +110,14 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
 
   it('are counted by namespace and kind', async () => {
     const { items } = (await call(api, 'listSnapshotNamespaces', 200, asked({ revision: whole }))).body;
-    expect(items.map(({ namespace, key, kinds }) => [namespace, key, kinds.map(({ kind }) => kind)])).toEqual([
-      ['', undefined, ['CustomResourceDefinition', 'Namespace']],
-      ['lost', '/registry/namespaces/lost', ['ConfigMap']],
-      ['other', undefined, ['ConfigMap']],
-      ['shop', undefined, ['ConfigMap', 'Secret', 'widgets.example.com']],
-    ]);
+    expect(items.map(({ namespace, key, kinds }) => [namespace, key, kinds.map(({ kind }) => kind)])).toEqual(
+      [
+        ['', undefined, ['CustomResourceDefinition', 'Namespace']],
+        ['lost', '/registry/namespaces/lost', ['ConfigMap']],
+        ['other', undefined, ['ConfigMap']],
+        ['shop', undefined, ['ConfigMap', 'Secret', 'widgets.example.com']],
+      ],
+    );
     expect(items[3]!.kinds[0]).toMatchObject({ prefix: '/registry/configmaps/shop/', keys: 1 });
   });
 

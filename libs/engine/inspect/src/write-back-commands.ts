@@ -34,7 +34,9 @@ export async function buildWriteBackCommands(
   for (const folder of folders)
     if (folder.length <= 1 || view.kubernetesPrefixes.some((prefix) => prefix.startsWith(folder)))
       folders.delete(folder);
-  const groups = groupByRevision((areDeleted ? deletedKeys : existingKeys).filter(({ entry }) => selectedKeys.has(entry.latin1Key)));
+  const groups = groupByRevision(
+    (areDeleted ? deletedKeys : existingKeys).filter(({ entry }) => selectedKeys.has(entry.latin1Key)),
+  );
   return groups.map(({ revision, keys }) => {
     // With several revisions, a folder would bring back older versions of the other groups' keys.
     const names = keys.map((key) =>

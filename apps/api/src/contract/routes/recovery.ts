@@ -86,12 +86,10 @@ export const recoverySchema = z
       .array(
         z
           .object({
-            name: z
-              .enum(['restore-run', 'snapshot', 'ssh', 'download', 'alone', 'member', 'folder'])
-              .meta({
-                description:
-                  '`alone`, `member` and `folder` are no longer offered, because they need the owner key on a host.',
-              }),
+            name: z.enum(['restore-run', 'snapshot', 'ssh', 'download', 'alone', 'member', 'folder']).meta({
+              description:
+                '`alone`, `member` and `folder` are no longer offered, because they need the owner key on a host.',
+            }),
             title: z.string(),
             when: z.string().meta({ description: 'When this procedure applies.' }),
             steps: z.array(stepSchema),
