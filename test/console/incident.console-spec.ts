@@ -65,7 +65,10 @@ await describeWith(requirePrograms(), 'the console after a data loss', (programs
   it('shows the incident in the audit report, in its CSV file and in print', async () => {
     const page = await install.open();
     await goTo(page, 'audit');
-    await page.getByRole('table', { name: 'Fleet' }).getByRole('row', { name: /^shop since .* [1-9]$/ }).waitFor();
+    await page
+      .getByRole('table', { name: 'Fleet' })
+      .getByRole('row', { name: /^shop since .* [1-9]$/ })
+      .waitFor();
     await page.getByRole('img', { name: 'an incident began' }).first().waitFor();
     await page.getByRole('cell', { name: 'cluster: registered' }).waitFor();
     await page.getByRole('textbox', { name: 'Access by' }).fill('another user');

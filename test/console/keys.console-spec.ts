@@ -29,7 +29,8 @@ await describeConsole('the key browser', (fixture) => {
     const page = await fixture.open('readerKey');
     await page.goto('./#/snapshots/latest/keys?cluster=shop-eu');
     const tree = page.getByRole('tree');
-    for (const name of ['Cluster-wide objects', 'Node', 'node-a']) await tree.getByText(name, { exact: true }).click();
+    for (const name of ['Cluster-wide objects', 'Node', 'node-a'])
+      await tree.getByText(name, { exact: true }).click();
     await page.getByRole('region', { name: 'Object' }).getByText('kind: Node').waitFor();
     await page.getByRole('checkbox', { name: 'Select shop', exact: true }).check();
     expect(await findAccessibilityProblems(page)).toEqual([]);

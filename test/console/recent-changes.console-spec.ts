@@ -27,7 +27,9 @@ await describeConsole('the tab "Recent changes"', (fixture) => {
         changes.map(({ change, object, fields }) => `${change} ${object} ${fields.join(', ')}`.trim()),
       );
       // The console does not know where the user keeps the owner key.
-      expect(await burst.getByLabel('Revert').innerText()).toBe(command.replace(' --key-file identity.txt', ''));
+      expect(await burst.getByLabel('Revert').innerText()).toBe(
+        command.replace(' --key-file identity.txt', ''),
+      );
     }
   });
 });

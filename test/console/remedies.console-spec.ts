@@ -1,7 +1,13 @@
 import { readdir, rename } from 'node:fs/promises';
 import path from 'node:path';
 import { bodyOf } from '@etcd-kloset/client';
-import { describeWith, type Reaper, reserveFreePorts, startReaper, temporaryFolder } from '@etcd-kloset/testing';
+import {
+  describeWith,
+  type Reaper,
+  reserveFreePorts,
+  startReaper,
+  temporaryFolder,
+} from '@etcd-kloset/testing';
 import { installFakeSsh } from '../e2e/support/hosts/fake-ssh.ts';
 import { SimulatedHost } from '../e2e/support/hosts/simulated-host.ts';
 import { backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
@@ -24,13 +30,21 @@ await describeWith(requirePrograms(), 'the remedies that the console offers', (p
     reaper = startReaper(folder);
     const [clientPort, peerPort] = (await reserveFreePorts(2)) as [number, number];
     const member = { name: 'cp1', clientPort, peerPort };
-    host = new SimulatedHost('systemd', path.join(folder, 'cp1'), member, `cp1=http://127.0.0.1:${peerPort}`, {
-      tools: programs.etcd,
-      reaper,
-    });
+    host = new SimulatedHost(
+      'systemd',
+      path.join(folder, 'cp1'),
+      member,
+      `cp1=http://127.0.0.1:${peerPort}`,
+      {
+        tools: programs.etcd,
+        reaper,
+      },
+    );
     await host.put('/state', 'backed up');
     const body = { store: 'local', endpoints: [host.endpoint] };
-    await bodyOf(clientOf(api()).PUT('/v1/clusters/{cluster}', { params: { path: { cluster: 'prod' } }, body }));
+    await bodyOf(
+      clientOf(api()).PUT('/v1/clusters/{cluster}', { params: { path: { cluster: 'prod' } }, body }),
+    );
     await backupThroughApi(api(), 'prod');
     workstation = await createWorkstation(folder, install.services, environment);
   });
@@ -48,7 +62,10 @@ await describeWith(requirePrograms(), 'the remedies that the console offers', (p
     await goTo(page, 'clusters/prod/deleted');
     for (const key of keys.slice(0, 3)) await page.getByRole('checkbox', { name: key }).check();
     await page.getByRole('button', { name: 'Restore selected' }).click();
-    const command = await page.getByRole('dialog', { name: 'Restore keys' }).getByLabel('Write back').innerText();
+    const command = await page
+      .getByRole('dialog', { name: 'Restore keys' })
+      .getByLabel('Write back')
+      .innerText();
     expect(command).toContain(' /app/routes/ /app/flags/on ');
     expect(await findAccessibilityProblems(page)).toEqual([]);
     await workstation.run(`${command} --yes`);
@@ -64,14 +81,18 @@ await describeWith(requirePrograms(), 'the remedies that the console offers', (p
     // The simulated host is a folder, and nobody is there to confirm the plan.
     await workstation.run(`${command} --host-root . --yes`);
     expect(await host.get('/state')).toBe('backed up');
-    expect((await readdir(host.root, { recursive: true })).filter((name) => name.includes('identity'))).toEqual([]);
+    expect(
+      (await readdir(host.root, { recursive: true })).filter((name) => name.includes('identity')),
+    ).toEqual([]);
   });
 
   it('renew the key of a cluster that backs itself up, which closes the problem', async () => {
     const { state } = install.services;
     const owner = `--store ${state}/store --key-file identity.txt`;
     const backUp = (keyFile: string) =>
-      workstation.run(`etcd-kloset backup --store ${state}/store --cluster edge --key-file ${keyFile} --endpoints ${host.endpoint}`);
+      workstation.run(
+        `etcd-kloset backup --store ${state}/store --cluster edge --key-file ${keyFile} --endpoints ${host.endpoint}`,
+      );
     await workstation.run(`etcd-kloset keys writer ${owner} --cluster edge --output old.key`);
     await backUp('old.key');
     await workstation.run(`etcd-kloset policy set ${owner} --cluster edge --max-age 2h --yes
