@@ -20,12 +20,8 @@ export async function recordEarlierHistory(
 ): Promise<void> {
   const definition = config.clusters[name]!;
   const registry = { getFromStore: () => Promise.resolve(definition) };
-  await recordConfiguredPolicy(
-    { config, registry, log: { warn: console.warn } },
-    'main',
-    cluster,
-    definition,
-  );
+  const log = { warn: (message: string) => process.emitWarning(message) };
+  await recordConfiguredPolicy({ config, registry, log }, 'main', cluster, definition);
   const times = prunedHours.map((hours) => new Date(startMs + hours * HOUR_MS));
   await appendJournalEntry(cluster, EVIDENCE_ENTRY, {
     listedAt: new Date(startMs).toISOString(),
