@@ -111,8 +111,7 @@ await describeWith(requireEtcd(), 'a folder store', () => {
     });
   });
 
-  it('restores the newest write after the clock of its host was corrected', async () => {
-    const errorMs = 8 * HOUR_MS;
+  it.each([8 * HOUR_MS, 4 * 60_000])('restores the newest write after a clock error of %d ms was corrected', async (errorMs) => {
     await prod.backUp();
     await followWrite('before the error');
     const sinceMs = Date.now();

@@ -123,6 +123,9 @@ async function readHealth({ store, keys }: SimulatedStore) {
   return state!.health;
 }
 
+/** A snapshot keeps its wrong time after the clock was corrected, so this warning stays true. */
+const MISDATED_SNAPSHOT_WARNING = /has a later time, but was taken first|so a clock was (probably )?wrong/;
+
 /** Once the faults have ended, the current state must be restorable without a warning, and the idle cluster must be healthy. */
 export async function expectRecovered(world: World): Promise<void> {
   const { primary } = world.stores;
@@ -141,7 +144,9 @@ export async function expectRecovered(world: World): Promise<void> {
       const answer = await restore(world, primary, { time });
       if ('refusal' in answer && /lost its data/.test(answer.refusal) && mayNeedConfirmation) continue;
       const isExact = !('refusal' in answer) && answer.states.includes(world.etcd.disk.state);
-      if (!isExact || (time === 'now' && answer.warnings.length > 0))
+      const isExpectedWarning = (warning: string): boolean =>
+        world.hadWrongStoreClock && MISDATED_SNAPSHOT_WARNING.test(warning);
+      if (!isExact || (time === 'now' && !answer.warnings.every(isExpectedWarning)))
         world.report(
           `${time === 'now' ? '--time now' : 'a recent time'} fails after the faults have ended`,
           describeAnswer(answer),

@@ -7,6 +7,7 @@
 import {
   type Cluster,
   compareByObservationTime,
+  findMisdatedSnapshots,
   type HistoryPiece,
   recordsEtcdHistory,
   getLastRevision,
@@ -27,7 +28,10 @@ export function listSnapshotsAndSegments({ snapshots, segments }: Timeline): His
 }
 
 export function findNewestSnapshotOrSegment(timeline: Timeline): HistoryPiece {
-  return listSnapshotsAndSegments(timeline).reduce((newest, each) =>
+  const misdated: ReadonlySet<HistoryPiece> = findMisdatedSnapshots(timeline.snapshots);
+  const pieces = listSnapshotsAndSegments(timeline);
+  const datedPieces = pieces.filter((each) => !misdated.has(each));
+  return (datedPieces.length > 0 ? datedPieces : pieces).reduce((newest, each) =>
     compareByObservationTime(each, newest) > 0 ? each : newest,
   );
 }

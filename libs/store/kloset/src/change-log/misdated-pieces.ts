@@ -2,12 +2,14 @@
  * A folder store has the clock of its host, so nothing rejects an object that was written while that clock was ahead. Such an
  * object would look like a rollback. Links outrank clocks: no piece of a history is later than one that continues it.
  */
-import { type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { CLOCK_MARGIN_MS, type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { getObservationTimeMs, recordsEtcdHistory } from './history-evidence.ts';
 import { type SegmentOutline } from './segment-header-summaries.ts';
 
 /** A smaller contradiction may be the skew between two hosts. */
 const TOLERANCE_MS = 5 * 60_000;
+/** Along a chain of segments or of snapshots, only the imprecision of both times is tolerated. More would look like a rollback. */
+const CHAIN_TOLERANCE_MS = 2 * CLOCK_MARGIN_MS;
 
 /**
  * Dates each segment that is later than its successor like one that was received late, just before that successor.
@@ -21,18 +23,18 @@ export function correctMisdatedSegments(
 ): readonly SegmentOutline[] {
   const byId = new Map(segments.map((each) => [each.id, each]));
   const latestMsById = new Map<string, number>();
-  const limit = (first: SegmentOutline | undefined, latestMs: number): void => {
+  const limit = (first: SegmentOutline | undefined, latestMs: number, toleranceMs: number): void => {
     for (let each = first; each !== undefined; each = byId.get(each.previous ?? '')) {
       if (
         Math.min(getObservationTimeMs(each), latestMsById.get(each.id) ?? Infinity) <=
-        latestMs + TOLERANCE_MS
+        latestMs + toleranceMs
       )
         return;
       latestMsById.set(each.id, latestMs);
     }
   };
   for (const segment of segments) {
-    if (segment.previous !== undefined) limit(byId.get(segment.previous), +segment.arrived);
+    if (segment.previous !== undefined) limit(byId.get(segment.previous), +segment.arrived, CHAIN_TOLERANCE_MS);
   }
   const lastMs = segments.reduce((latest, each) => Math.max(latest, getObservationTimeMs(each)), 0);
   const byLastRevision = Map.groupBy(
@@ -49,7 +51,8 @@ export function correctMisdatedSegments(
     const isOnlyLink =
       linked?.length === 1 &&
       !snapshots.some((each) => each !== snapshot && each.revision === linkedRevision);
-    if (isOnlyLink && snapshot.parent !== undefined) limit(linked[0], getObservationTimeMs(snapshot));
+    if (isOnlyLink && snapshot.parent !== undefined)
+      limit(linked[0], getObservationTimeMs(snapshot), TOLERANCE_MS);
   }
   if (latestMsById.size === 0) return segments;
   // The heartbeats that follow a misdated segment are as wrong, although nothing continues them.
@@ -86,7 +89,7 @@ export function findMisdatedSnapshots(snapshots: readonly SnapshotSummary[]): Se
   for (const child of snapshots.filter(
     ({ source, copiedFrom }) => source === 'cluster' && copiedFrom === undefined,
   )) {
-    const latestMs = getObservationTimeMs(child) + child.durationMs + TOLERANCE_MS;
+    const latestMs = getObservationTimeMs(child) + child.durationMs + CHAIN_TOLERANCE_MS;
     for (
       let each = byId.get(child.parent ?? '');
       each !== undefined && getObservationTimeMs(each) > latestMs && each.revision <= child.revision;
