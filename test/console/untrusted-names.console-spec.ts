@@ -126,7 +126,7 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
     expect((await fetch(`${etcdUrl}/v3/kv/deleterange`, { method: 'POST', body })).status).toBe(200);
     await backupThroughApi({ apiUrl: fixture.demo.address, apiKey: fixture.demo.adminKey }, NAME);
     const accept = page.getByRole('button', { name: 'Accept snapshots' });
-    await page.getByRole('button', { name: 'Acknowledge:' }).waitFor();
+    await page.getByRole('button', { name: 'It was intended:' }).waitFor();
     expect(await accept.count()).toBe(0);
     // The hold has its own remedy only once the deletion that caused it is no longer listed, which takes a day.
     await page.route('**/v1/problems?*', async (route) => {

@@ -111,22 +111,25 @@ await describeWith(requireEtcd(), 'a folder store', () => {
     });
   });
 
-  it.each([8 * HOUR_MS, 4 * 60_000])('restores the newest write after a clock error of %d ms was corrected', async (errorMs) => {
-    await prod.backUp();
-    await followWrite('before the error');
-    const sinceMs = Date.now();
-    const misdated = await followWrite('with the wrong clock', hostClockAheadEnvironment(errorMs));
-    postdateFiles(prod.store.folder, errorMs, sinceMs);
-    await followWrite('after the correction');
-    const read = async (...words: string[]): Promise<string> => {
-      const { stdout, stderr } = await prod.run('get', 'latest', '/marker', ...words);
-      return stdout || stderr;
-    };
-    expect(await read('--time', 'now')).toContain('after the correction');
+  it.each([8 * HOUR_MS, 4 * 60_000])(
+    'restores the newest write after a clock error of %d ms was corrected',
+    async (errorMs) => {
+      await prod.backUp();
+      await followWrite('before the error');
+      const sinceMs = Date.now();
+      const misdated = await followWrite('with the wrong clock', hostClockAheadEnvironment(errorMs));
+      postdateFiles(prod.store.folder, errorMs, sinceMs);
+      await followWrite('after the correction');
+      const read = async (...words: string[]): Promise<string> => {
+        const { stdout, stderr } = await prod.run('get', 'latest', '/marker', ...words);
+        return stdout || stderr;
+      };
+      expect(await read('--time', 'now')).toContain('after the correction');
 
-    await prod.backUp();
-    await followWrite('after the next snapshot');
-    expect(await read('--time', 'now')).toContain('after the next snapshot');
-    expect(await read('--revision', String(misdated))).toContain('with the wrong clock');
-  });
+      await prod.backUp();
+      await followWrite('after the next snapshot');
+      expect(await read('--time', 'now')).toContain('after the next snapshot');
+      expect(await read('--revision', String(misdated))).toContain('with the wrong clock');
+    },
+  );
 });

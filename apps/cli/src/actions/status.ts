@@ -173,11 +173,11 @@ async function acknowledgeProblems(
 
 /** How each action is carried out on the command line. */
 const ACTION_HINTS: Readonly<Partial<Record<ProblemAction, string>>> = {
-  'confirm-new-cluster': 'To confirm, run `etcd-kloset backup --new-cluster`.',
-  acknowledge: 'To acknowledge, run `etcd-kloset status --acknowledge`.',
+  'confirm-new-cluster': 'Only if it is a new cluster, run `etcd-kloset backup --new-cluster`.',
+  acknowledge: 'If it was intended, confirm that with `etcd-kloset status --acknowledge`.',
   'renew-key': 'Run `etcd-kloset setup --ssh HOSTS` for each, with the owner key or a new writer key.',
   'accept-retention':
-    'To accept, run `etcd-kloset forget --accept`, with the owner key if that signed the policy.',
+    'If it was intended, confirm that with `etcd-kloset forget --accept`, with the owner key if that signed the policy.',
   drill: 'The command is `etcd-kloset drill`.',
 };
 
@@ -202,7 +202,11 @@ function formatAdviceForTerminal(problem: Problem): string {
   const deletionCommands = formatDeletionCommands(problem, problem.store);
   if (deletionCommands !== undefined) return `${problem.remedy}\n${deletionCommands}`;
   const hint = problem.action && ACTION_HINTS[problem.action];
-  return [problem.remedy, formatRecoveryInstructions(recoveryCommand), ...(hint ? [`Was the loss intended? ${hint}`] : [])].join('\n');
+  return [
+    problem.remedy,
+    formatRecoveryInstructions(recoveryCommand),
+    ...(hint ? [`Was the loss intended? ${hint}`] : []),
+  ].join('\n');
 }
 
 function toProblemDocument(problem: Problem) {

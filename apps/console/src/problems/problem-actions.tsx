@@ -169,9 +169,9 @@ function AcknowledgeButton({ name, variant, problem }: RemedyProps) {
   const request = { params: { path: { cluster: name } }, body: { problem: problem.id } };
   const acknowledgeMutation = useMutationWithNotification(
     () => bodyOf(api.POST('/v1/clusters/{cluster}/acknowledgements', request)),
-    () => 'The problem is acknowledged.',
+    () => 'The incident is confirmed.',
   );
-  return <RemedyButton label="Acknowledge" name={name} variant={variant} action={acknowledgeMutation} />;
+  return <RemedyButton label="It was intended" name={name} variant={variant} action={acknowledgeMutation} />;
 }
 
 /** Accepts the snapshots that existed when the problem was shown, and no later ones. */

@@ -172,12 +172,12 @@ const PROBLEM_REASONS: Readonly<Partial<Record<ProblemCode, string>>> = {
   'backup.revoked-key': 'RevokedKeyInUse',
 };
 
-const NEW_CLUSTER_HINT = ' To confirm, create a BackupRun with newCluster: true.';
+const NEW_CLUSTER_HINT = ' Only if it is a new cluster, create a BackupRun with newCluster: true.';
 /** How the remedies that need a person are carried out in Kubernetes. */
 const REMEDY_HINTS: Readonly<Partial<Record<ProblemCode, string>>> = {
   'etcd.data-lost': ` To restore, create a RestoreRun.${NEW_CLUSTER_HINT}`,
   'name.ambiguous': NEW_CLUSTER_HINT,
-  'etcd.mass-deletion': ' To acknowledge, create a BackupRun with acknowledge: true.',
+  'etcd.mass-deletion': ' If it was intended, create a BackupRun with acknowledge: true.',
   'retention.stopped':
     ' If snapshots wait for acceptance, create a BackupRun whose acceptRetention is the ID of the newest one.',
 };

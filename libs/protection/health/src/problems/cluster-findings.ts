@@ -105,7 +105,7 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
     subject: String(revisionBefore),
     since,
     cause: sentences.filter((sentence) => sentence !== false).join(' '),
-    remedy: `If that was a mistake, restore the deleted ${noun}s. Otherwise, acknowledge the deletion.`,
+    remedy: `If that was a mistake, restore the deleted ${noun}s. Otherwise, confirm that it was intended.`,
     deleted: {
       hasObjects,
       // The root would include the objects of Kubernetes, which `write-back` refuses.
@@ -176,7 +176,7 @@ function* findChangeLogProblems(
       storedUntil === undefined
         ? 'Continuous backup has stored nothing.'
         : `Continuous backup is too far behind, and at most ${formatDuration(maxLagMs)} is allowed. It has stored the changes up to ${formatTime(storedUntil)}.`,
-    remedy: isOptional ? `${remedy} If it was stopped on purpose, acknowledge that.` : remedy,
+    remedy: isOptional ? `${remedy} If it was stopped on purpose, confirm that.` : remedy,
     ...(isOptional && { action: 'acknowledge', acknowledgement: buildStoppedFollowerAckToken(follower) }),
   };
 }

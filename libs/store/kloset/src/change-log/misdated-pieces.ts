@@ -34,7 +34,8 @@ export function correctMisdatedSegments(
     }
   };
   for (const segment of segments) {
-    if (segment.previous !== undefined) limit(byId.get(segment.previous), +segment.arrived, CHAIN_TOLERANCE_MS);
+    if (segment.previous !== undefined)
+      limit(byId.get(segment.previous), +segment.arrived, CHAIN_TOLERANCE_MS);
   }
   const lastMs = segments.reduce((latest, each) => Math.max(latest, getObservationTimeMs(each)), 0);
   const byLastRevision = Map.groupBy(

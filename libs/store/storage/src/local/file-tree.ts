@@ -85,7 +85,8 @@ async function canSyncFolders(disk: Disk, root: string): Promise<boolean> {
 
 function missingStoreFolderError(url: string, problem: string, cause?: unknown): StorageError {
   return new StorageError('storage.missing', `The store's folder ${url} ${problem}.`, {
-    advice: 'Check the path, and that the disk is mounted. Use init to create a new store.',
+    advice:
+      'Check the path, and that the disk is mounted. If the store was never created, run `etcd-kloset init`.',
     cause,
   });
 }
