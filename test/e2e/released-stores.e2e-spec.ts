@@ -203,6 +203,19 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
     ]);
   });
 
+  // The first backup was requested for a century. The owner confirmed the third one's loss of keys, and then restored it.
+  it('keeps its requested backup, its confirmation and its recorded restore', async () => {
+    const [requested, , , afterRestore] = open('format-1-confirmations');
+    const asMaintainer = [...store(), '--key-file', at('keeper.key')];
+    await runJson(['forget', ...asMaintainer]);
+    expect(await runJson(['snapshots', ...asMaintainer])).toMatchObject([
+      { snapshot: requested!.snapshot },
+      { snapshot: afterRestore!.snapshot },
+    ]);
+    const latest = ['get', 'latest', '/app/after', ...store(), '--key-file', at('identity.txt')];
+    expect((await runCommand(latest)).stdout).toBe('restore');
+  });
+
   it('keeps apart the timelines of a rollback, although version 0.1 recorded none', async () => {
     cpSync(path.join(RELEASED, 'rolled-back'), folder, { recursive: true });
     chmodSync(at('identity.txt'), 0o600);
