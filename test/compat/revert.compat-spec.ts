@@ -1,4 +1,6 @@
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { findCommands } from '@etcd-kloset/cli/testing';
 import { type JsonObject } from '@etcd-kloset/kubernetes';
 import { type KubeApi, planRevert, writePlan } from '@etcd-kloset/revert';
 import { connectToCluster } from '@etcd-kloset/revert/connect';
@@ -9,10 +11,14 @@ import { buildConfigMaps, buildDeployment, buildObject, buildSecret } from './su
 
 await describeWith(requireRevertTools(), 'revert', (tools) => {
   let bed: RevertBed;
+  /** When the first backup under the name `early` had ended. */
+  let earlyBackupMs: number;
 
   beforeAll(async () => {
     bed = await RevertBed.start(tools);
     await bed.kubectl('create', buildSecret('bystander', 'first'));
+    await bed.run('backup', '--cluster', 'early');
+    earlyBackupMs = Date.now();
   });
   afterAll(() => bed.stop());
 
@@ -97,7 +103,9 @@ await describeWith(requireRevertTools(), 'revert', (tools) => {
     });
     expect(await bed.run(...words, '-l', 'team=c', '--yes')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('no change to the selected') as string,
+      stderr: expect.stringMatching(
+        /no change to the selected.*\n.*matches --namespace tenant,default --label/,
+      ) as string,
     });
     expect(await bed.run(...words, '-l', 'team=a', '--yes')).toMatchObject({
       code: 5,
@@ -128,6 +136,58 @@ await describeWith(requireRevertTools(), 'revert', (tools) => {
       'configmap/page-0\n',
     );
     await bed.stopFollower();
+  });
+
+  it('reverts only the chosen burst, and undoes only its own writes', async () => {
+    const kubectl = await createNamespace('overlap');
+    const buildEmpty = (name: string): object => buildObject('v1', 'ConfigMap', name);
+    await kubectl('create', ...['a', 'b', 'c', 'd'].map(buildEmpty), ...buildConfigMaps(1));
+    await bed.startBackups();
+    await kubectl('delete configmap a b');
+    await kubectl('label configmap page-0 team=x');
+    await kubectl('delete configmap c d');
+    await bed.waitUntilStored();
+    const readLabel = (): Promise<string> =>
+      kubectl('get configmap page-0 -o jsonpath={.metadata.labels.team}');
+    const revert = async (words: readonly string[]): Promise<readonly string[]> => {
+      const result = await bed.run(...words, '--yes');
+      expect(result).toMatchObject({ code: 0 });
+      return findCommands(result.stdout)[0]!.words;
+    };
+    const undoRestore = await revert(await bed.findBurstCommand(/4 configmaps deleted in overlap/));
+    expect(await readLabel()).toBe('x');
+    const revision = await kubectl('create -o jsonpath={.metadata.resourceVersion}', buildEmpty('other'));
+    await bed.waitUntilStored();
+
+    // The longer range stands for another client's writes during the revert.
+    await revert(undoRestore.map((word) => word.replace(/\.\.\d+$/, `..${revision}`)));
+    expect(await kubectl('get configmap a b c d other --ignore-not-found -o name')).toBe('configmap/other\n');
+
+    // Kubernetes records no manager for a write that only removes a field.
+    const undoRemoval = await revert(await bed.findBurstCommand(/page-0 changed in overlap/));
+    expect(await readLabel()).toBe('');
+    await bed.waitUntilStored();
+    await revert(undoRemoval);
+    expect(await readLabel()).toBe('x');
+    await bed.stopFollower();
+  });
+
+  it('refuses --yes for a period that begins long before --since', async () => {
+    await sleep(Math.max(0, earlyBackupMs + 61_000 - Date.now()));
+    const since = new Date().toISOString();
+    await createNamespace('late');
+    await bed.run('backup', '--cluster', 'early');
+    expect(await bed.run('revert', '--since', since, '--cluster', 'early', '--yes')).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/much earlier than --since[^]*give the range \d+\.\.\d+/) as string,
+    });
+  });
+
+  it('does not blame permissions for a range from before the cluster existed', async () => {
+    expect(await bed.run('revert', '1..2', '--cluster', 'early', '--dry-run')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('no Namespace kube-system at revision 2') as string,
+    });
   });
 
   it('refuses the backup of another cluster', async () => {

@@ -83,8 +83,9 @@ await describeWith(requireEtcd(), 'the list of bursts', () => {
     for (const [words, message] of [
       [['--since', between, '--until', start], '--since must be before --until'],
       [['5..7', '--until', between], 'cannot be combined'],
+      [['7..5'], 'FROM must be lower than TO'],
       [['--list', '--since', start, '-n', 'shop'], 'not the list'],
-      ...['--namespace', '--kind', '--name', '--label'].map(
+      ...['--namespace', '--kind', '--name', '--label', '--by'].map(
         (flag) => [['5..7', flag, ''], `${flag} is empty`] as const,
       ),
     ] as const)

@@ -150,6 +150,10 @@ export class RevertBed {
     return runCommand(words, this.#environment, this.folder);
   }
 
+  start(...words: readonly string[]): RunningCommand {
+    return startCommand(words, this.#environment);
+  }
+
   async backUp(): Promise<void> {
     const encryptionConfig = path.join(path.dirname(this.kube.kubeconfig), 'encryption.json');
     expect(await this.run('backup', '--attach', encryptionConfig)).toMatchObject({ code: 0 });

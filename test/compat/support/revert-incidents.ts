@@ -209,6 +209,7 @@ export const INCIDENTS: readonly Incident[] = [
     mistake: ({ kubectl }) => kubectl('patch secret a b c -p {"data":{"password":""}}'),
     async repair({ kubectl, revert }) {
       await kubectl(`patch secret a -p {"data":{"password":"${btoa('later')}"}}`);
+      await revert(5, '--dry-run');
       const { stdout, stderr } = await revert(5);
       expect(stdout).toMatch(/Not restored:\n {2}secrets vault\/a: Later changes conflict in data\.password/);
       expect(stderr).toMatch(/\nNext: decide about each object above.*\n$/);
@@ -261,7 +262,7 @@ export const INCIDENTS: readonly Incident[] = [
       expect(await kubectl('get pvc data -o jsonpath={.metadata.finalizers}')).toContain('pvc-protection');
       await kubectl('delete pod db --force');
       await kubectl('wait pv/orders --for jsonpath={.status.phase}=Released --timeout 120s');
-      await revert(0);
+      expect((await revert(0)).stderr).toMatch(/reclaim policy of the volume orders to Retain\. Set it back/);
       expectField('persistentvolumes orders', ['spec', 'persistentVolumeReclaimPolicy'], 'Retain');
       delete expected()['pods orders/db'];
     },
@@ -286,6 +287,11 @@ export const INCIDENTS: readonly Incident[] = [
     },
     async repair(scene) {
       const { bed, kubectl, revert, expected } = scene;
+      const advice = 'delete the claim, its pods and its PersistentVolume';
+      expect((await revert(5)).stdout).toContain(advice);
+      await waitUntilBound(scene, 'data');
+      expect((await revert(5, '--recreate', 'volumes')).stdout).toContain(advice);
+      await kubectl('delete pvc/data pv/erased --ignore-not-found');
       expect((await revert(5, '--recreate', 'volumes')).stdout).toMatch(
         /cache\/data: Its volume erased was deleted.* It gets an empty one/,
       );
@@ -307,10 +313,15 @@ export const INCIDENTS: readonly Incident[] = [
     found: { burst: /created.* in blog.*, by helm/i },
     deploy: ({ bed }) => bed.helmUpgrade('blog', [buildDeployment('web', 1)]),
     mistake: ({ bed }) => bed.helmUpgrade('blog', [buildDeployment('web', 666), ...buildConfigMaps(1)]),
-    async repair({ kubectl, revert }) {
-      expect((await revert(5)).stdout).toContain("Helm still has the incident's revision");
+    async repair({ bed, kubectl, command, revert }) {
+      expect(
+        await bed.run(...command().filter((word) => word !== '--delete-created'), '--yes'),
+      ).toMatchObject({
+        code: 5,
+        stdout: expect.stringContaining("Helm still has the incident's revision") as string,
+      });
       expect(await kubectl('get configmap page-0 -o name')).toBe('configmap/page-0\n');
-      await revert(0, '--delete-created');
+      await revert(0);
     },
     async deployAgain({ bed }) {
       await bed.helmUpgrade('blog', [buildDeployment('web', 2)]);
@@ -330,7 +341,13 @@ export const INCIDENTS: readonly Incident[] = [
         buildWebhook('hooks', 'Fail'),
       ),
     mistake: ({ kubectl }) => kubectl('delete namespace hooks'),
-    async repair({ bed, kubectl, revert }) {
+    async repair({ bed, kubectl, command, revert }) {
+      const interrupted = bed.start(...command(), '--yes');
+      await bed.waitFor('the revert has begun', () => kubectl('get deployment hook'));
+      interrupted.process.kill('SIGTERM');
+      expect((await interrupted.result).stderr).toMatch(
+        /confirmed writes to [1-9] objects[^]*\n {2}etcd-kloset revert \d+\.\.\d+ .*--by etcd-kloset-revert --delete-created/,
+      );
       expect((await revert(5, '--wait', '2s')).stdout).toMatch(
         /configmaps hooks\/rules: .*failed calling webhook "check.example.com"/,
       );
@@ -366,9 +383,11 @@ export const INCIDENTS: readonly Incident[] = [
       await bed.waitFor('the address is free', () =>
         kubectl('create', buildService('other', { clusterIP: '10.96.0.77' })),
       );
-      const { stdout } = await revert(5);
+      const { stdout, stderr } = await revert(5);
+      expect(stderr).toMatch(/ci\/web +with a new address, because another Service has the cluster IP/);
+      await revert(0, '--overwrite-conflicts');
       expect(stdout).toMatch(
-        /ci\/token: It has a new token[^]*ci\/web: Its old cluster IP[^]*ci\/migrate: It had not finished/,
+        /Restored, but check:\n {2}secrets ci\/token: It has a new token[^]*ci\/web: Its old cluster IP[^]*ci\/migrate: It had not finished/,
       );
       await kubectl('delete service other');
       expectField('secrets ci/token', ['data', 'token'], expect.any(String));

@@ -13,7 +13,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import {
-  buildRevertCommand,
+  buildUndoCommand,
   findClusterPrefixes,
   hasWrites,
   type History,
@@ -25,6 +25,7 @@ import {
   resolveDeletionIncident,
   resolvePeriod,
   RevertError,
+  type RevertOutcome,
   toBurstDocument,
   withHistory,
   writePlan,
@@ -37,6 +38,7 @@ import { parseDeletionId } from '../options/value-parsers.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { formatTime } from '../output/format.ts';
 import {
+  formatInterruption,
   formatNextStep,
   formatOutcome,
   formatPlan,
@@ -58,7 +60,7 @@ export const revert: Action<typeof revertOptions> = async (invocation) => {
   const listsBursts = options.list === true || (incident === undefined && options.since === undefined);
   if (listsBursts && isNarrowed(options))
     throw new UsageError(
-      '--namespace, --kind, --name and --label narrow a revert, not the list.',
+      '--namespace, --kind, --name, --label and --by narrow a revert, not the list.',
       'Give an incident or --since, without --list.',
     );
   const api = listsBursts ? undefined : await connect(invocation);
@@ -76,6 +78,14 @@ export const revert: Action<typeof revertOptions> = async (invocation) => {
             )
           : resolvePeriod(catalog, incident ?? options);
       [...catalog.warnings, ...period.warnings].forEach(report.warn);
+      if (period.startsEarly === true && !listsBursts && options.yes === true && options.dryRun !== true)
+        throw new RevertError(
+          'revert.not-stored',
+          'the period begins much earlier than --since, so --yes does not confirm it',
+          {
+            advice: `Review the plan with --dry-run. To revert all of it, give the range ${period.from}..${period.to} in place of the times.`,
+          },
+        );
       const latest = catalog.intactSnapshots.at(-1)!;
       const openSnapshot = (id: string) =>
         openNamedSnapshot(store, ring, id, latest.cluster, report.warn, 'look');
@@ -127,6 +137,7 @@ function parseIncident({
     throw new UsageError('An incident cannot be combined with --since or --until.', 'Give one of them.');
   const [, from, to] = /^(\d{1,15})\.\.(\d{1,15})$/.exec(text) ?? [];
   if (Number(from) < Number(to)) return { from: Number(from), to: Number(to) };
+  if (from !== undefined) throw new UsageError(`In the range ${text}, FROM must be lower than TO.`);
   try {
     return parseDeletionId(text);
   } catch {
@@ -137,8 +148,25 @@ function parseIncident({
   }
 }
 
-function isNarrowed({ namespace, kind, name, label }: RevertInvocation['options']): boolean {
-  return [namespace, kind, name, label].some((values) => values.length > 0);
+const SELECTORS = ['namespace', 'kind', 'name', 'label', 'by'] as const;
+
+function isNarrowed(options: RevertInvocation['options']): boolean {
+  return SELECTORS.some((name) => options[name].length > 0);
+}
+
+function adviseOnEmptyIncident(options: RevertInvocation['options'], { endOfBackup }: Period): string {
+  const selectors = SELECTORS.filter((name) => options[name].length > 0).map((name) =>
+    name === 'label' ? '--label' : `--${name} ${options[name].join(',')}`,
+  );
+  return [
+    ...(selectors.length === 0
+      ? []
+      : [`Check the selection, because no change matches ${selectors.join(' ')}.`]),
+    'Objects that controllers recreate are left out.',
+    ...(endOfBackup === undefined
+      ? []
+      : ['If the mistake is newer than the backup, run `etcd-kloset backup` first.']),
+  ].join(' ');
 }
 
 /** The client library is large, so it is loaded only when the cluster is needed. */
@@ -199,15 +227,13 @@ async function planAndWrite(
     kinds: options.kind,
     names: options.name,
     labels: options.label,
+    authors: options.by,
   });
   if (incidentChanges.changes.length + incidentChanges.unreadable.length === 0)
     throw new RevertError(
       'revert.nothing',
       `the backup has no change to the selected objects after revision ${period.from}, up to revision ${period.to} at ${formatTime(period.findWriteTime(period.to).toISOString())}`,
-      {
-        advice:
-          'Objects that controllers recreate are left out. If the mistake is newer than that, run `etcd-kloset backup` first.',
-      },
+      { advice: adviseOnEmptyIncident(options, period) },
     );
   const plan = await planRevert(api, incidentChanges, {
     overwriteConflicts: options.overwriteConflicts === true,
@@ -215,7 +241,14 @@ async function planAndWrite(
     recreate: options.recreate,
     revisionBefore: period.from,
   });
-  let result: Revert = { api, period, incidentChanges, plan, isTerminal: report.isTerminal };
+  let result: Revert = {
+    api,
+    period,
+    incidentChanges,
+    plan,
+    isTerminal: report.isTerminal,
+    hasEncryptionConfig: options.encryptionConfig.length > 0,
+  };
   if (period.endOfBackup !== undefined && options.until === undefined)
     report.warn(
       `the backup ends at ${formatTime(period.endOfBackup.toISOString())}. If the mistake went on after that, this plan lacks the rest`,
@@ -225,23 +258,19 @@ async function planAndWrite(
   if (!isDryRun && hasWrites(plan)) {
     await requireUserConfirmation(invocation, formatPlan(result), 'revert.not-agreed');
     await recordAccess(cluster, { action: 'restore', detail: 'revert', revision: period.from }, report);
-    report.adviseOnFailure(() => 'The revert is not finished. Run the same command again to finish it.');
+    const toUndoCommand = (writes: RevertOutcome['writes']): string | undefined =>
+      writes && buildUndoCommand(writes, copyLocationOptions(invocation));
+    let listWrites = (): RevertOutcome['writes'] => undefined;
+    report.adviseOnFailure(() =>
+      formatInterruption(listWrites()?.changes.length ?? 0, toUndoCommand(listWrites())),
+    );
     const outcome = await writePlan(api, plan, {
       waitMs: options.wait ?? MINUTE_MS,
       note: report.note,
       signal,
+      onStart: (list) => (listWrites = list),
     });
-    const writtenSteps = plan.steps.filter(({ change }) => outcome.written.has(change));
-    const undoCommand =
-      outcome.revisions &&
-      buildRevertCommand(
-        { ...outcome.revisions, changes: [...outcome.written] },
-        {
-          deleteCreated: writtenSteps.some(({ action }) => action === 'create') || undefined,
-          ...copyLocationOptions(invocation),
-        },
-      );
-    result = { ...result, outcome, undoCommand };
+    result = { ...result, outcome, undoCommand: toUndoCommand(outcome.writes) };
   }
   const isComplete = listRemaining(result).length === 0;
   const closesIncident = !isDryRun && isComplete && period.deletions !== undefined && !isNarrowed(options);
@@ -256,5 +285,5 @@ async function planAndWrite(
     result.outcome === undefined ? formatPlan(result) : formatOutcome(result),
   );
   report.note(formatNextStep(result));
-  return isDryRun || isComplete ? 0 : PARTIAL_SUCCESS;
+  return isComplete ? 0 : PARTIAL_SUCCESS;
 }

@@ -29,6 +29,12 @@ export const revertOptions = {
   namespace: listOption('NAME', 'only the objects of these namespaces', undefined, { ...LIST, letter: 'n' }),
   ...selectionOptions,
   name: listOption('NAME', 'only objects with these names', undefined, LIST),
+  by: listOption(
+    'MANAGER',
+    'only the writes of this field manager; "deletions" selects the deletions, and "unknown" the writes without a manager',
+    undefined,
+    { narrows: true, commandLineOnly: true },
+  ),
   overwriteConflicts: confirmationFlag('also revert what was changed again after the incident'),
   deleteCreated: confirmationFlag('delete the objects that the incident created'),
   ...manifestOptions,
@@ -64,7 +70,7 @@ export const revert = defineCommand({
 
 Deleted objects return, and changed fields get their old values. It shows its plan, asks for confirmation,
 and writes through the API server with your kubeconfig. A second run finishes an interrupted one. The exit
-code is 5 if something could not be restored. Needs the owner key.`,
+code is 5 if something could not be restored, or would not be with --dry-run. Needs the owner key.`,
   arguments: [
     {
       name: '[INCIDENT]',

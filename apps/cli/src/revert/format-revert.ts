@@ -24,6 +24,7 @@ export interface Revert {
   readonly undoCommand?: string | undefined;
   /** A terminal gets each reason once, and a pipe gets one line for each object. */
   readonly isTerminal: boolean;
+  readonly hasEncryptionConfig: boolean;
 }
 
 const ACTIONS: Readonly<Record<Step['action'], string>> = {
@@ -35,25 +36,45 @@ const ACTIONS: Readonly<Record<Step['action'], string>> = {
   none: 'none',
 };
 
-/** Lists what the revert does not restore. */
-export function listRemaining({
-  incidentChanges,
-  plan,
-  outcome,
-}: Revert): { object: string; reason: string }[] {
-  const toItem = (place: ObjectKey, reason: string) => ({ object: formatObjectName(place), reason });
+interface RemainingItem {
+  readonly object: string;
+  readonly reason: string;
+}
+
+function toItem(place: ObjectKey, reason: string): RemainingItem {
+  return { object: formatObjectName(place), reason };
+}
+
+/** Lists what was lost while writing, for either the objects that were written or those that were not. */
+function listWriteProblems({ plan, outcome }: Revert, isWritten: boolean): RemainingItem[] {
+  return plan.steps
+    .filter(({ change }) => outcome?.written.has(change) === isWritten)
+    .flatMap(({ change }) =>
+      Array.from(outcome!.problems.get(change) ?? [], (reason) => toItem(change.place, reason)),
+    );
+}
+
+function listNotRestored(revert: Revert): RemainingItem[] {
+  const keyAdvice = revert.hasEncryptionConfig
+    ? 'Give the EncryptionConfiguration that the API server used when the value was written.'
+    : 'Use --encryption-config FILE.';
   return [
-    ...incidentChanges.unreadable.map(({ place, problem }) =>
-      toItem(place, problem.includes(' key "') ? `${problem} Use --encryption-config FILE.` : problem),
+    ...revert.incidentChanges.unreadable.map(({ place, problem }) =>
+      toItem(place, problem.includes(' key "') ? `${problem} ${keyAdvice}` : problem),
     ),
-    ...plan.steps.flatMap(({ change, problems }) =>
-      [...problems, ...(outcome?.problems.get(change) ?? [])].map((reason) => toItem(change.place, reason)),
+    ...revert.plan.steps.flatMap(({ change, problems }) =>
+      problems.map((reason) => toItem(change.place, reason)),
     ),
+    ...listWriteProblems(revert, false),
   ];
 }
 
-function formatRemaining(title: string, revert: Revert): string[] {
-  const remaining = listRemaining(revert);
+/** Lists what the revert does not restore, or restores only in part. */
+export function listRemaining(revert: Revert): { object: string; reason: string }[] {
+  return [...listNotRestored(revert), ...listWriteProblems(revert, true)];
+}
+
+function formatRemaining(title: string, remaining: readonly RemainingItem[], revert: Revert): string[] {
   const lines = Array.from(
     Map.groupBy(remaining, (item) => (revert.isTerminal ? item.reason : item)).values(),
     (items) => `  ${items.map(({ object }) => object).join(', ')}: ${items[0]!.reason}`,
@@ -95,13 +116,13 @@ export function formatPlan(revert: Revert): string {
     ({ action, problems }) => action === 'none' && problems.length === 0,
   ).length;
   return [
-    `  incident  the ${period.deletions === undefined ? 'changes' : 'deletions'} in revisions ${period.from}..${period.to}, until ${formatTime(period.findWriteTime(period.to).toISOString())}`,
+    `  incident  the ${period.deletions === undefined ? 'changes' : 'deletions'} in revisions ${period.from}..${period.to}, from ${formatTime(period.start.toISOString())} until ${formatTime(period.findWriteTime(period.to).toISOString())}`,
     `  cluster   ${api.server}, context ${api.context}`,
     ...(rows.length === 0
       ? []
       : [formatTable([{ title: 'ACTION' }, { title: 'OBJECT' }, { title: 'DETAILS' }], rows)]),
     `${formatCounts(plan.steps, ['to restore', 'to revert', 'to delete'])}; ${formatCount(revertedCount)} already as before, ${formatCount(incidentChanges.routineCount)} left to controllers`,
-    ...formatRemaining('Will not be reverted:', revert),
+    ...formatRemaining('Will not be reverted:', listNotRestored(revert), revert),
   ].join('\n');
 }
 
@@ -117,7 +138,18 @@ export function formatOutcome(revert: Revert): string {
     ...(undoCommand === undefined
       ? []
       : ['To undo this revert, once the backup has it:', `  ${undoCommand}`]),
-    ...formatRemaining('Not restored:', revert),
+    ...formatRemaining('Restored, but check:', listWriteProblems(revert, true), revert),
+    ...formatRemaining('Not restored:', listNotRestored(revert), revert),
+  ].join('\n');
+}
+
+/** The API server may have carried out requests whose answers did not arrive. */
+export function formatInterruption(writtenCount: number, undoCommand: string | undefined): string {
+  return [
+    `The revert is not finished. The API server has confirmed writes to ${formatCountWithNoun(writtenCount, 'object')}. Run the same command again to finish it.`,
+    ...(undoCommand === undefined
+      ? []
+      : ['To undo it instead, once the backup has it (the last writes may be missing):', `  ${undoCommand}`]),
   ].join('\n');
 }
 

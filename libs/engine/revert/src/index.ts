@@ -1,8 +1,9 @@
 export { type KubeApi } from './cluster/kube-api.ts';
-export { buildRevertCommand, listBursts, toBurstDocument } from './incident/bursts.ts';
+export { listBursts, toBurstDocument } from './incident/bursts.ts';
 export { type History, withHistory } from './incident/history.ts';
 export { type IncidentChanges, readObjectChanges } from './incident/object-changes.ts';
 export { type Period, resolveDeletionIncident, resolvePeriod } from './incident/period.ts';
+export { buildUndoCommand } from './incident/revert-command.ts';
 export { formatObjectName } from './objects/object-fields.ts';
 export { describeStep, hasWrites, planRevert, type RevertPlan } from './plan/plan-revert.ts';
 export { isWrite, type Step } from './plan/plan-step.ts';

@@ -83,7 +83,7 @@ export interface CommandOptions {
   'revert':
     & Flags<'list' | 'overwriteConflicts' | 'deleteCreated' | 'dryRun' | 'yes' | 'cache' | 'json' | 'quiet'>
     & Values<'since' | 'until' | 'wait' | 'kubeconfig' | 'context' | 'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'namespace' | 'kind' | 'label' | 'name' | 'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
+    & Lists<'namespace' | 'kind' | 'label' | 'name' | 'by' | 'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'restore':
     & Flags<'allowRetiredKeys' | 'prefix' | 'markCompacted' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>

@@ -1,18 +1,12 @@
 /* Groups the changes of a period into bursts, from which a user chooses the incident. */
-import { type CommandOptions, formatCountWithNoun, formatCount, suggestCommand } from '@etcd-kloset/errors';
+import { type CommandOptions, formatCountWithNoun, formatCount } from '@etcd-kloset/errors';
 import { getStringAtPath, type ObjectKey } from '@etcd-kloset/kubernetes';
-import { findWriter } from '../objects/field-managers.ts';
 import { formatObjectName, formatResource } from '../objects/object-fields.ts';
-import { type ChangeType, classifyChange, isRoutineChange } from './classify-change.ts';
-import {
-  type History,
-  iterateBatches,
-  type KeyHistory,
-  readVersions,
-  type StoredObject,
-  type Version,
-} from './history.ts';
+import { type ChangeType } from './classify-change.ts';
+import { type History, iterateBatches, type KeyHistory, readVersions, type Version } from './history.ts';
 import { MAX_PAUSE_MS } from './period.ts';
+import { buildRevertCommand } from './revert-command.ts';
+import { getAuthor, listVersionsOfPeriod, listWrites, UNKNOWN_AUTHOR } from './writes.ts';
 
 interface BurstChange {
   readonly place: ObjectKey;
@@ -30,6 +24,8 @@ interface Burst {
   readonly to: number;
   /** Kubernetes does not record who deleted an object. */
   readonly manager: string | undefined;
+  /** The value of `--by` that selects the burst. */
+  readonly author: string;
   /** One for each object. */
   readonly changes: readonly BurstChange[];
 }
@@ -38,11 +34,10 @@ interface Write extends BurstChange {
   readonly key: string;
   readonly revision: number;
   readonly manager: string | undefined;
+  readonly author: string;
 }
 
 const MAX_BURSTS = 20;
-/** One second, and a margin for the delay with which the follower receives a write. */
-const REPEAT_MS = 3000;
 
 /** @returns the largest bursts, oldest first, and how many there were in all */
 export async function listBursts({
@@ -50,40 +45,34 @@ export async function listBursts({
   keys,
   hasEveryWrite,
 }: History): Promise<{ bursts: Burst[]; total: number }> {
-  const listNeeded = ({ versions }: KeyHistory): readonly Version[] =>
-    versions.slice(
-      Math.max(
-        0,
-        versions.findLastIndex(({ revision }) => revision <= period.from),
-      ),
-    );
+  const listNeeded = (history: KeyHistory): readonly Version[] => listVersionsOfPeriod(history, period);
   const writes: Write[] = [];
   for (const batch of iterateBatches(keys, listNeeded)) {
     const objects = await readVersions(batch.flatMap(listNeeded));
-    for (const { key, place, versions } of batch) {
-      for (const [index, { revision }] of versions.entries()) {
-        const write =
-          revision > period.from
-            ? describeWrite(place, objects.get(versions[index - 1]), objects.get(versions[index]))
-            : undefined;
-        if (write === undefined) continue;
-        // Managed fields have times in seconds, so they do not show that a manager has written twice in one.
-        const previous = writes.at(-1);
-        const isRepeated =
-          write.type === 'changed' &&
-          previous?.key === key &&
-          +period.findWriteTime(revision) - +period.findWriteTime(previous.revision) <= REPEAT_MS;
-        const manager = write.manager ?? (isRepeated ? previous.manager : undefined);
-        const object = objects.get(versions[index])?.object ?? objects.get(versions[index - 1])?.object;
-        writes.push({ key, place, kind: getStringAtPath(object, 'kind'), revision, ...write, manager });
+    for (const history of batch) {
+      for (const write of listWrites(history, objects, period)) {
+        const { previous, version, type, fields, manager } = write;
+        const kind = getStringAtPath(objects.get(version)?.object ?? objects.get(previous)?.object, 'kind');
+        const { key, place } = history;
+        writes.push({
+          key,
+          place,
+          kind,
+          revision: version.revision,
+          type,
+          fields,
+          manager,
+          author: getAuthor(write),
+        });
       }
     }
   }
   const groups: Write[][] = [];
   const openGroups = new Map<string, { readonly writes: Write[]; lastMs: number }>();
   for (const write of writes.sort((a, b) => a.revision - b.revision)) {
-    // Helm 3 writes its records as `Helm`, and the objects of a release as `helm`.
-    const id = write.type === 'deleted' ? 'deleted' : `by ${write.manager?.toLowerCase() ?? ''}`;
+    // Nothing relates the writes of unknown managers to different kinds.
+    const id =
+      write.author === UNKNOWN_AUTHOR ? `${write.author}\n${formatResource(write.place)}` : write.author;
     const atMs = +period.findWriteTime(write.revision);
     let group = openGroups.get(id);
     if (group === undefined || atMs - group.lastMs > MAX_PAUSE_MS) {
@@ -98,6 +87,7 @@ export async function listBursts({
     from: hasEveryWrite ? group[0]!.revision - 1 : period.from,
     to: hasEveryWrite ? group.at(-1)!.revision : period.to,
     manager: group[0]!.manager,
+    author: group[0]!.author,
     changes: Array.from(Map.groupBy(group, ({ key }) => key).values(), (ofObject) => ({
       place: ofObject[0]!.place,
       kind: ofObject[0]!.kind,
@@ -112,26 +102,6 @@ export async function listBursts({
       .slice(0, MAX_BURSTS),
   );
   return { bursts: bursts.filter((burst) => largest.has(burst)), total: bursts.length };
-}
-
-function describeWrite(
-  place: ObjectKey,
-  previous: StoredObject | undefined,
-  next: StoredObject | undefined,
-): Pick<Write, 'type' | 'fields' | 'manager'> | undefined {
-  if ((previous?.problem ?? next?.problem) !== undefined)
-    return {
-      type: previous === undefined ? 'created' : next === undefined ? 'deleted' : 'changed',
-      fields: [],
-      manager: undefined,
-    };
-  const change = classifyChange(previous?.object, next?.object);
-  if (change === undefined || isRoutineChange(change.type, place, (previous ?? next)!.object!))
-    return undefined;
-  return {
-    ...change,
-    manager: change.type === 'deleted' ? undefined : findWriter(previous?.object, next!.object!),
-  };
 }
 
 const MAX_LISTED = 3;
@@ -177,36 +147,6 @@ function describeBurst({ changes, manager }: Burst): string {
   ].join(', ');
 }
 
-const MAX_SELECTORS = 12;
-
-/** Returns the command that reverts these objects. Its selectors keep out what others wrote in the same revisions. */
-export function buildRevertCommand(
-  {
-    from,
-    to,
-    changes,
-  }: {
-    readonly from: number;
-    readonly to: number;
-    readonly changes: readonly { readonly place: ObjectKey }[];
-  },
-  options: CommandOptions['revert'],
-): string {
-  const toSelector = (select: (place: ObjectKey) => string | undefined): string | undefined => {
-    const values = new Set(changes.map(({ place }) => select(place)));
-    return values.has(undefined) || values.size > MAX_SELECTORS ? undefined : [...values].sort().join(',');
-  };
-  return suggestCommand('revert', [`${from}..${to}`], {
-    namespace: toSelector(({ resource, namespace, name }) => (resource === 'namespaces' ? name : namespace)),
-    kind: toSelector(formatResource),
-    name:
-      changes.length > MAX_LISTED
-        ? undefined
-        : toSelector(({ name }) => (/[\s,;]/.test(name!) ? undefined : name)),
-    ...options,
-  });
-}
-
 const MAX_CHANGES_IN_DOCUMENT = 500;
 
 /** Describes a burst for the command line and the API. It names fields, but has no values. */
@@ -218,7 +158,7 @@ export function toBurstDocument(burst: Burst, commandOptions: CommandOptions['re
     to,
     manager,
     summary: describeBurst(burst),
-    command: buildRevertCommand(burst, commandOptions),
+    command: buildRevertCommand(burst, [burst.author], commandOptions),
     objects: changes.length,
     changes: changes.slice(0, MAX_CHANGES_IN_DOCUMENT).map(({ place, type, fields }) => ({
       object: formatObjectName(place),

@@ -57,13 +57,16 @@ export function isRoutineChange(type: ChangeType, place: ObjectKey, object: Json
     getAtPath(object, 'spec', 'ttlSecondsAfterFinished') !== undefined
   )
     return true;
-  const isRoutineKind =
-    isRoutinelyDeletedKind(place.resource) ||
-    isRoutinelyDeletedKind(`${place.group ?? ''}/${place.resource}`);
   const component = findRecreatingComponent(object);
-  if (component === undefined) return isRoutineKind && !MANUAL_KINDS.has(place.resource);
+  if (component === undefined) return isRoutineKind(place) && !MANUAL_KINDS.has(place.resource);
   // A kubelet registers its Node without the custom labels, and the API server creates its defaults only when it starts.
-  return isRoutineKind || (type !== 'changed' && component !== 'the API server' && !isKind(object, 'Node'));
+  return (
+    isRoutineKind(place) || (type !== 'changed' && component !== 'the API server' && !isKind(object, 'Node'))
+  );
+}
+
+export function isRoutineKind({ resource, group = '' }: ObjectKey): boolean {
+  return isRoutinelyDeletedKind(resource) || isRoutinelyDeletedKind(`${group}/${resource}`);
 }
 
 /** Objects of these routine kinds count if no controller recreates them. */

@@ -14,7 +14,8 @@ import {
   parseObjectKey,
   type ValueDecryptor,
 } from '@etcd-kloset/kubernetes';
-import { type Period } from './period.ts';
+import { isRoutineKind } from './classify-change.ts';
+import { MAX_PAUSE_MS, type Period } from './period.ts';
 
 interface Source {
   readonly view: KeyView;
@@ -101,8 +102,42 @@ export async function withHistory<Result>(
         value: entry.isDeleted ? undefined : { entry, source: last },
       })),
     ]);
-    return work(toHistory(true, versionsByKey));
+    return work(endAlertAtLastDeletion(toHistory(true, versionsByKey)));
   });
+}
+
+/** An alert does not count Jobs, pods and objects that stay terminating, which the same command may have deleted last. */
+const ALERT_MARGIN_MS = 3000;
+
+/** An alert knows its minutes, but its last revision only roughly, so the end of its incident is taken from the writes. */
+export function endAlertAtLastDeletion(history: History): History {
+  const { period, keys } = history;
+  const { deletions, findWriteTime, endOfBackup } = period;
+  if (deletions === undefined) return history;
+  const findLastRevision = (ofKeys: readonly KeyHistory[], matches: (version: Version) => boolean): number =>
+    ofKeys.reduce((last, { versions }) => Math.max(last, versions.findLast(matches)?.revision ?? 0), 0);
+  const lastDeletion = findLastRevision(
+    keys.filter(
+      ({ place }) =>
+        !isRoutineKind(place) &&
+        (place.namespace === undefined || deletions.includesNamespace(place.namespace)),
+    ),
+    ({ value }) => value === undefined,
+  );
+  if (lastDeletion <= period.from) return history;
+  const endMs = +findWriteTime(lastDeletion) + ALERT_MARGIN_MS;
+  const to = findLastRevision(
+    keys,
+    ({ revision }) => revision > period.from && +findWriteTime(revision) <= endMs,
+  );
+  const mayContinue = endOfBackup !== undefined && +endOfBackup - +findWriteTime(to) <= MAX_PAUSE_MS;
+  return {
+    ...history,
+    period: { ...period, to, endOfBackup: mayContinue ? endOfBackup : undefined },
+    keys: keys
+      .map((key) => ({ ...key, versions: key.versions.filter(({ revision }) => revision <= to) }))
+      .filter(({ versions }) => versions.some(({ revision }) => revision > period.from)),
+  };
 }
 
 async function compareStates(first: Source, last: Source): Promise<Map<string, Version[]>> {

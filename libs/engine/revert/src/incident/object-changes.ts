@@ -18,6 +18,7 @@ import {
   type Version,
 } from './history.ts';
 import { type Period } from './period.ts';
+import { isolateWrites, listVersionsOfPeriod, listWrites } from './writes.ts';
 
 export interface ObjectChange {
   readonly key: string;
@@ -49,6 +50,8 @@ interface Selection {
   readonly kinds: readonly string[];
   readonly names: readonly string[];
   readonly labels: Parameters<typeof hasLabels>[1];
+  /** Field managers, `deletions` or `unknown`. */
+  readonly authors: readonly string[];
 }
 
 /** @throws UsageError for an unknown kind */
@@ -56,7 +59,7 @@ export async function readObjectChanges(
   { period, keys, last }: History,
   selection: Selection,
 ): Promise<IncidentChanges> {
-  const { prefixes, namespaces, names, labels } = selection;
+  const { prefixes, namespaces, names, labels, authors } = selection;
   const isSelectedNamespace = (name: string): boolean =>
     (namespaces.length === 0 || namespaces.includes(name)) &&
     period.deletions?.includesNamespace(name) !== false;
@@ -67,8 +70,15 @@ export async function readObjectChanges(
   const changes: ObjectChange[] = [];
   const unreadable: IncidentChanges['unreadable'][number][] = [];
   const routine: Pick<ObjectChange, 'key' | 'place'>[] = [];
-  for (const batch of iterateBatches(candidates, ({ before, after }) => [before, after])) {
-    const objects = await readVersions(batch.flatMap(({ before, after }) => [before, after]));
+  const listNeeded = (candidate: Candidate): readonly (Version | undefined)[] =>
+    authors.length === 0 ? [candidate.before, candidate.after] : listVersionsOfPeriod(candidate, period);
+  for (const unfiltered of iterateBatches(candidates, listNeeded)) {
+    const objects = await readVersions(unfiltered.flatMap(listNeeded));
+    const batch = unfiltered.flatMap((candidate) => {
+      if (authors.length === 0) return candidate;
+      const versions = isolateWrites(listWrites(candidate, objects, period), authors, objects);
+      return versions === undefined ? [] : { ...candidate, ...versions };
+    });
     await skipMarkedVersions(batch, objects);
     for (const { key, place, ...versions } of batch) {
       const [before, after] = [objects.get(versions.before), objects.get(versions.after)];
@@ -124,8 +134,7 @@ export async function readObjectChanges(
   return {
     changes: changes.filter(
       (change) =>
-        selected.has(change) ||
-        (change.type === 'deleted' && required.has(`${change.place.resource}/${change.place.name!}`)),
+        selected.has(change) || (change.type === 'deleted' && required.has(formatRequiredObject(change))),
     ),
     unreadable: unreadable.filter(isSelectedKey),
     routineCount: routine.filter(isSelectedKey).length,
@@ -139,8 +148,13 @@ function getNamespace({ resource, group, namespace, name }: ObjectKey): string |
   return resource === 'namespaces' && group === undefined ? name : namespace;
 }
 
+/** Names an object as `listRequiredObjects` does. */
+export function formatRequiredObject({ place }: ObjectChange): string {
+  return `${place.resource}/${place.name!}`;
+}
+
 /** The cluster-wide objects without which a deleted object cannot return. */
-function listRequiredObjects({
+export function listRequiredObjects({
   place: { namespace = '', resource, group = '' },
   before,
 }: ObjectChange): string[] {

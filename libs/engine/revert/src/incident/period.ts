@@ -18,6 +18,10 @@ export interface Period {
   readonly ranges: readonly RestorePoints[];
   /** The revision had been written by this time. */
   readonly findWriteTime: (revision: number) => Date;
+  /** The time of the first write, or of the state before it if the time of that write is unknown. */
+  readonly start: Date;
+  /** The period may have writes from long before the requested time, because the times of its writes are unknown. */
+  readonly startsEarly?: boolean | undefined;
   /** Set for an alert, whose incident has only the deletions of the period. Cluster-wide objects always belong to it. */
   readonly deletions?: { readonly includesNamespace: (name: string) => boolean } | undefined;
   /** The time of the newest stored write, if it follows the period so closely that the incident may have continued. */
@@ -46,9 +50,20 @@ export function resolvePeriod(catalog: RestorePointCatalog, request: PeriodReque
   // Where the times of the writes are unknown, the period must extend to the next known time to include the incident.
   const isEndInexact = to < timeline.last && !timeline.isTimeExact(to + 1);
   const isBeforeBackup = request.since !== undefined && timeline.findWriteTime(from) > since;
+  const period = timeline.toPeriod(
+    from,
+    isEndInexact ? timeline.findRevisionAt(timeline.findWriteTime(to + 1)) : to,
+  );
+  const startsEarly = request.since !== undefined && period.to > from && +since - +period.start > MINUTE_MS;
   return {
-    ...timeline.toPeriod(from, isEndInexact ? timeline.findRevisionAt(timeline.findWriteTime(to + 1)) : to),
+    ...period,
+    startsEarly,
     warnings: [
+      ...(startsEarly
+        ? [
+            `the times of the writes around ${formatTime(since.toISOString())} are unknown, so the period begins at ${formatTime(period.start.toISOString())}`,
+          ]
+        : []),
       ...(isEndInexact
         ? [
             `the times of the writes around ${formatTime(until.toISOString())} are unknown, so the period ends at ${formatTime(timeline.findWriteTime(to + 1).toISOString())}`,
@@ -126,7 +141,8 @@ function openTimeline(catalog: RestorePointCatalog) {
       if (missing === undefined) {
         const end = findWriteTime(last);
         const endOfBackup = +end - +findWriteTime(to) <= MAX_PAUSE_MS ? end : undefined;
-        return { from, to, ranges, findWriteTime, endOfBackup, warnings: [] };
+        const start = findWriteTime(lookUp(from + 1)?.isExact === true ? from + 1 : from);
+        return { from, to, ranges, findWriteTime, start, endOfBackup, warnings: [] };
       }
       throw new RevertError('revert.not-stored', `the backup does not have revision ${missing}`, {
         advice:

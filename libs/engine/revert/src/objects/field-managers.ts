@@ -1,7 +1,7 @@
 /* Reads and changes `metadata.managedFields`, which decides whether a later server-side apply conflicts. */
 import { isDeepStrictEqual } from 'node:util';
 import { getStringAtPath, type JsonObject } from '@etcd-kloset/kubernetes';
-import { getFields, getList, withoutFields } from './object-fields.ts';
+import { getFields, getList, withFields, withoutFields } from './object-fields.ts';
 
 function listEntries(object: JsonObject | undefined): readonly JsonObject[] {
   return getList(object, 'metadata', 'managedFields');
@@ -9,6 +9,30 @@ function listEntries(object: JsonObject | undefined): readonly JsonObject[] {
 
 export function hasManager(object: JsonObject | undefined, isManager: (name: string) => boolean): boolean {
   return listEntries(object).some((entry) => isManager(getStringAtPath(entry, 'manager')));
+}
+
+/** @param path such as `['spec', 'replicas']` */
+export function managesField(object: JsonObject, manager: string, path: readonly string[]): boolean {
+  const managedPath = path.map((name) => `f:${name}`).join('\n');
+  return listEntries(object).some(
+    (entry) => entry['manager'] === manager && listPaths(entry).includes(managedPath),
+  );
+}
+
+/**
+ * The API server records no manager for a write that only removes fields, or for an object without fields. The added
+ * entry names an annotation that does not exist, so it stays whatever the write changes.
+ */
+export function withManager(object: JsonObject, manager: string): JsonObject {
+  if (hasManager(object, (name) => name === manager)) return object;
+  const entry = {
+    manager,
+    operation: 'Update',
+    apiVersion: getStringAtPath(object, 'apiVersion'),
+    fieldsType: 'FieldsV1',
+    fieldsV1: { 'f:metadata': { 'f:annotations': { [`f:${manager}`]: {} } } },
+  };
+  return withFields(object, 'metadata', { managedFields: [...listEntries(object), entry] });
 }
 
 /** Returns the manager that wrote a version, if the entries show it. A manager that only lost fields keeps its time. */

@@ -1,12 +1,19 @@
 import { type JsonObject } from '@etcd-kloset/kubernetes';
 import { type KubeApi } from '../cluster/kube-api.ts';
 import { type ObjectChange } from '../incident/object-changes.ts';
-import { getMetadata } from '../objects/object-fields.ts';
+import { getMetadata, withFields } from '../objects/object-fields.ts';
 import { KubeStatusError } from '../revert-error.ts';
 import { describeStep, planRevert, type RevertPlan } from './plan-revert.ts';
 import { buildObjectPath } from './plan-step.ts';
 
-const KINDS = ['ConfigMap', 'PersistentVolume', 'PersistentVolumeClaim'] as const;
+const KINDS = [
+  'ConfigMap',
+  'Namespace',
+  'Pod',
+  'Service',
+  'PersistentVolume',
+  'PersistentVolumeClaim',
+] as const;
 const toResource = (kind: unknown): string => `${String(kind).toLowerCase()}s`;
 
 function build(
@@ -15,7 +22,8 @@ function build(
   metadata: JsonObject = {},
   spec: JsonObject = {},
 ): JsonObject {
-  const namespace: JsonObject = kind === 'PersistentVolume' ? {} : { namespace: 'shop' };
+  const namespace: JsonObject =
+    kind === 'PersistentVolume' || kind === 'Namespace' ? {} : { namespace: 'shop' };
   return { apiVersion: 'v1', kind, metadata: { name, uid: name, ...namespace, ...metadata }, spec };
 }
 
@@ -31,11 +39,12 @@ function toChange(type: 'created' | 'deleted', object: JsonObject): ObjectChange
   };
 }
 
-/** Plans against an API server that has these objects. */
+/** Plans against an API server that has these objects, and refuses to list the resource `forbidden`. */
 function plan(
   changes: readonly ObjectChange[],
   live: readonly JsonObject[],
   options: Partial<RevertPlan['options']> = {},
+  forbidden = '',
 ): Promise<RevertPlan> {
   const answers = new Map<string, JsonObject>([
     ['/api/v1', { resources: KINDS.map((kind) => ({ kind, name: toResource(kind), namespaced: true })) }],
@@ -43,6 +52,7 @@ function plan(
       '/api/v1/namespaces/shop/persistentvolumeclaims',
       { items: live.filter(({ kind }) => kind === 'PersistentVolumeClaim') },
     ],
+    ['/api/v1/services', { items: live.filter(({ kind }) => kind === 'Service') }],
     ...live.map((object) => [buildObjectPath(toChange('created', object)), object] as const),
   ]);
   const api: KubeApi = {
@@ -50,6 +60,7 @@ function plan(
     context: 'test',
     namespace: 'default',
     request(_, path) {
+      if (path.includes(`/${forbidden}?`)) return Promise.reject(new KubeStatusError(403, 'forbidden'));
       const answer = answers.get(path.split('?')[0]!);
       return answer ? Promise.resolve(answer) : Promise.reject(new KubeStatusError(404, 'not found'));
     },
@@ -125,8 +136,102 @@ describe('a deleted claim', () => {
     expect(listActions(await plan(both, [restored], { recreate }))).toEqual(['none data']);
   });
 
+  it('says how to get an empty volume once an earlier run has restored the old one', async () => {
+    const { steps } = await plan(both, [volume, claim], { recreate });
+    expect(steps[1]!.problems).toEqual([
+      expect.stringContaining('delete the claim, its pods and its PersistentVolume'),
+    ]);
+  });
+
+  it('comes with a reminder if an earlier run has retained its volume', async () => {
+    const fieldsV1 = { 'f:spec': { 'f:persistentVolumeReclaimPolicy': {} } };
+    const listWarnings = async (manager: string): Promise<readonly string[]> => {
+      const retained = withFields(volume, 'metadata', { managedFields: [{ manager, fieldsV1 }] });
+      return (await plan([toChange('deleted', claim)], [retained])).warnings;
+    };
+    expect(await listWarnings('etcd-kloset')).toEqual([expect.stringContaining('Set it back')]);
+    expect(await listWarnings('kubectl')).toEqual([]);
+  });
+
   it('keeps a volume that still exists, even with --recreate volumes', async () => {
     const result = await plan([toChange('deleted', claim)], [volume], { recreate });
     expect(describeStep(result.steps[0]!, result)).toEqual(['bound to its volume disk']);
+  });
+});
+
+it('needs to list the claims only for objects that can affect one', async () => {
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+  const deleted = [
+    build('Pod', 'stateless'),
+    build('Pod', 'db', {}, { volumes }),
+    build('PersistentVolumeClaim', 'data'),
+  ];
+  const result = await plan(
+    deleted.map((object) => toChange('deleted', object)),
+    [],
+    {},
+    'persistentvolumeclaims',
+  );
+  expect(listActions(result).sort()).toEqual(['create stateless', 'none data', 'none db']);
+});
+
+it('restores nothing in a namespace that is still terminating', async () => {
+  const { steps } = await plan(
+    [toChange('deleted', build('Namespace', 'shop')), toChange('deleted', build('ConfigMap', 'a'))],
+    [build('Namespace', 'shop', { deletionTimestamp: '2027-01-01T12:00:00Z' })],
+  );
+  expect(steps[1]).toMatchObject({
+    action: 'none',
+    problems: [expect.stringContaining('Its Namespace shop is terminating')],
+  });
+});
+
+it('announces that a Service gets a new address', async () => {
+  const buildService = (name: string, ip: string): JsonObject =>
+    build('Service', name, {}, { clusterIPs: [ip] });
+  const changes = [buildService('a', '10.96.0.7'), buildService('b', '10.96.0.8')].map((each) =>
+    toChange('deleted', each),
+  );
+  const describeAll = async (forbidden?: string): Promise<string[][]> => {
+    const result = await plan(changes, [buildService('other', '10.96.0.7')], {}, forbidden);
+    return result.steps.map((step) => describeStep(step, result));
+  };
+  expect(await describeAll()).toEqual([
+    [expect.stringContaining('another Service has the cluster IP 10.96.0.7')],
+    [],
+  ]);
+  expect((await describeAll('services'))[1]).toEqual(['with a new address if its old one is taken']);
+});
+
+describe('the description of a changed field', () => {
+  async function describeChange(oldSpec: JsonObject, spec: JsonObject): Promise<string[]> {
+    const after = build('Pod', 'a', {}, spec);
+    const change = {
+      ...toChange('deleted', build('Pod', 'a', {}, oldSpec)),
+      type: 'changed' as const,
+      after,
+    };
+    const result = await plan([change], [after]);
+    return describeStep(result.steps[0]!, result);
+  }
+
+  it('shows where long values differ', async () => {
+    const [start, end] = ['a'.repeat(100), 'z'.repeat(100)];
+    expect(await describeChange({ text: `${start}old${end}` }, { text: `${start}new${end}` })).toEqual([
+      expect.stringMatching(/^spec\.text: …a+newz+… -> …a+oldz+…$/),
+    ]);
+  });
+
+  it('has no values of environment variables', async () => {
+    const container = (name: string, value: string): JsonObject => ({
+      name,
+      env: [{ name: 'PASSWORD', value }],
+    });
+    expect(
+      await describeChange(
+        { containers: [container('a', 'old')] },
+        { containers: [container('a', 'new'), container('b', 'new')] },
+      ),
+    ).toEqual(['spec.containers[a].env[PASSWORD].value', 'spec.containers[b]']);
   });
 });

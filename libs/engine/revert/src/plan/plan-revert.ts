@@ -11,7 +11,12 @@ import {
 } from '@etcd-kloset/kubernetes';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { findObject, type KubeApi, REQUESTS_AT_ONCE } from '../cluster/kube-api.ts';
-import { type IncidentChanges, type ObjectChange } from '../incident/object-changes.ts';
+import {
+  formatRequiredObject,
+  type IncidentChanges,
+  listRequiredObjects,
+  type ObjectChange,
+} from '../incident/object-changes.ts';
 import { type FieldEdit, formatFieldPath } from '../objects/field-edits.ts';
 import { hasManager } from '../objects/field-managers.ts';
 import {
@@ -21,11 +26,13 @@ import {
   getMetadata,
   isFinishedJob,
   isKind,
+  isTerminating,
 } from '../objects/object-fields.ts';
 import { KubeStatusError } from '../revert-error.ts';
 import { keepHelmReleasesConsistent } from './helm-releases.ts';
 import { buildObjectPath, isWrite, planStep, skipStep, type Step, type StepOptions } from './plan-step.ts';
-import { getVolumeName, planVolumes, type VolumePlan } from './volumes.ts';
+import { listAddressNotices } from './service-addresses.ts';
+import { getVolumeName, planVolumes, reportClaimsWithOldVolume, type VolumePlan } from './volumes.ts';
 
 interface PlanOptions extends StepOptions {
   readonly recreate: readonly Recreatable[];
@@ -36,6 +43,8 @@ interface PlanOptions extends StepOptions {
 export interface RevertPlan extends VolumePlan {
   readonly options: PlanOptions;
   readonly warnings: readonly string[];
+  /** By key, for the Services that may not keep their addresses. */
+  readonly addressNotices: ReadonlyMap<string, string>;
   /** Argo CD or Flux, if it manages an object that the plan writes. */
   readonly gitOpsTool: string | undefined;
 }
@@ -71,15 +80,43 @@ export async function planRevert(
         : [],
     ),
   );
-  const steps = volumePlan.steps.filter(
+  const possibleSteps = skipWhileRequiredObjectTerminates(volumePlan.steps).filter(
     ({ change, action }) =>
       action !== 'create' ||
       !isKind(change.before, 'PersistentVolume') ||
       !replacedVolumes.has(change.place.name!),
   );
+  const steps = options.recreate.includes('volumes')
+    ? await reportClaimsWithOldVolume(api, possibleSteps)
+    : possibleSteps;
   const writes = steps.filter(isWrite);
   const gitOpsTool = writes.flatMap(listVersions).map(findGitOpsTool).find(Boolean);
-  return { ...volumePlan, steps, options, warnings: listWarnings(writes), gitOpsTool };
+  const addressNotices = await listAddressNotices(api, options.recreate.includes('addresses') ? [] : steps);
+  const warnings = [
+    ...listWarnings(writes),
+    ...volumePlan.volumesRetainedEarlier.map(
+      (name) =>
+        `an earlier run has set the reclaim policy of the volume ${name} to Retain. Set it back when its claim is restored and bound`,
+    ),
+  ];
+  return { ...volumePlan, steps, options, warnings, addressNotices, gitOpsTool };
+}
+
+/** The API server creates nothing in a terminating namespace, or for a terminating definition. */
+function skipWhileRequiredObjectTerminates(steps: readonly Step[]): Step[] {
+  const terminating = new Map(
+    steps.filter(({ live }) => isTerminating(live)).map((step) => [formatRequiredObject(step.change), step]),
+  );
+  return steps.map((step) => {
+    const required = step.action === 'create' ? listRequiredObjects(step.change) : [];
+    const obstacle = required.map((name) => terminating.get(name)).find(Boolean);
+    return obstacle === undefined
+      ? step
+      : skipStep(
+          step,
+          `Its ${getStringAtPath(obstacle.live, 'kind')} ${obstacle.change.place.name!} is terminating. Run this command again when it is gone.`,
+        );
+  });
 }
 
 export function hasWrites({ steps, volumesToRetain }: RevertPlan): boolean {
@@ -133,11 +170,15 @@ function findController(object: JsonObject | undefined): string | undefined {
 }
 
 const MAX_VALUE_LENGTH = 60;
+/** How much of two long values is shown before their first difference. */
+const CONTEXT_LENGTH = 20;
 
 /** Returns short lines about what a step writes. They never contain a secret value. */
 export function describeStep({ change, action, edits, restoresOwners }: Step, plan: RevertPlan): string[] {
   const object = (change.before ?? change.after)!;
+  if (action === 'finish') return ['an earlier run has not restored its owners and field managers'];
   if (action === 'create') {
+    if (plan.addressNotices.has(change.key)) return [plan.addressNotices.get(change.key)!];
     if (isKind(object, 'Job.batch'))
       return [
         isFinishedJob(object)
@@ -156,15 +197,32 @@ export function describeStep({ change, action, edits, restoresOwners }: Step, pl
     apiVersion: getStringAtPath(object, 'apiVersion'),
     kind: getStringAtPath(object, 'kind'),
   });
-  const formatValue = (value: Json | undefined): string => {
-    const text = value === undefined ? 'absent' : toJson(value);
-    return text.length > MAX_VALUE_LENGTH ? `${text.slice(0, MAX_VALUE_LENGTH - 1)}…` : text;
-  };
   const describeEdit = (edit: FieldEdit): string =>
-    formatFieldPath(edit) +
-    (isSecret ? '' : `: ${formatValue(edit.liveValue)} -> ${formatValue(edit.oldValue)}`);
+    formatFieldPath(edit) + (isSecret || hasEnvironment(edit) ? '' : `: ${formatValues(edit)}`);
   return [
     ...edits.filter(({ path }) => path.at(-1) !== LAST_APPLIED).map(describeEdit),
     ...(action === 'update' && restoresOwners ? ['metadata.ownerReferences'] : []),
   ];
+}
+
+/** The environment variables of containers often hold passwords. */
+function hasEnvironment({ path, liveValue, oldValue }: FieldEdit): boolean {
+  const values = [liveValue ?? null, oldValue ?? null];
+  // A label may have the name `env` too.
+  const isInEnvironment = path.slice(0, values.some(Array.isArray) ? undefined : -1).includes('env');
+  return isInEnvironment || toJson(values).includes('"env":[');
+}
+
+/** Shortens long values to the part in which they begin to differ. */
+function formatValues({ liveValue, oldValue }: FieldEdit): string {
+  const format = (value: Json | undefined): string => (value === undefined ? 'absent' : toJson(value));
+  const texts = [format(liveValue), format(oldValue)] as const;
+  let sharedLength = 0;
+  while (sharedLength < texts[0].length && texts[0][sharedLength] === texts[1][sharedLength]) sharedLength++;
+  const isLong = texts.some((text) => text.length > MAX_VALUE_LENGTH);
+  const start = isLong ? Math.max(0, sharedLength - CONTEXT_LENGTH) : 0;
+  return texts
+    .map((text) => (start === 0 ? text : `…${text.slice(start)}`))
+    .map((text) => (text.length > MAX_VALUE_LENGTH ? `${text.slice(0, MAX_VALUE_LENGTH - 1)}…` : text))
+    .join(' -> ');
 }

@@ -102,11 +102,6 @@ describe('no option makes a step', () => {
     ['scale down a StatefulSet that would delete its claims', 'changed', [scaled(1), scaled(3), scaled(3)]],
     ['delete a claim', 'created', [undefined, claim, claim]],
     ['run a Pod again', 'deleted', [build('Pod', { restartPolicy: 'Never' })]],
-    [
-      'resume a restored Job',
-      'deleted',
-      [build('Job', { suspend: false }), undefined, build('Job', { suspend: true }, { uid: 'new' })],
-    ],
   ])('%s', (_, type, versions) => {
     expect(plan(type, versions, all)).toMatchObject({ action: 'none', problems: [expect.any(String)] });
   });
@@ -121,5 +116,26 @@ it('an object that a user has created in place of a deleted one is a conflict, e
   expect(plan('deleted', versions, { overwriteConflicts: true })).toMatchObject({
     action: 'update',
     problems: [],
+  });
+});
+
+it.each([false, true])(
+  'a Job that was restored as suspended stays so, with overwriteConflicts %s',
+  (overwriteConflicts) => {
+    const versions = [
+      build('Job', { suspend: false }),
+      undefined,
+      build('Job', { suspend: true }, { uid: 'new' }),
+    ];
+    expect(plan('deleted', versions, { overwriteConflicts })).toMatchObject({ action: 'none', problems: [] });
+  },
+);
+
+it('an immutable Secret that replaced a deleted one must be deleted first', () => {
+  const before = { ...build('Secret', {}), data: { a: 'MQ==', b: 'MQ==' } };
+  const live = { ...build('Secret', {}, { uid: 'new' }), data: { a: 'Mg==' }, immutable: true };
+  expect(plan('deleted', [before, undefined, live])).toMatchObject({
+    action: 'none',
+    problems: [expect.stringContaining('Delete it, and run this command again')],
   });
 });

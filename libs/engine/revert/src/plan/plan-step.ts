@@ -94,14 +94,16 @@ function planUpdate(change: ObjectChange, live: JsonObject, { overwriteConflicts
     );
   // A controller's defaults are completed. What a user has created since is a decision that stays.
   const isUsersReplacement = after === undefined && findRecreatingComponent(live) === undefined;
-  const differences = listFieldEdits(toContent(before), after && toContent(after), toContent(live));
+  const differences = listFieldEdits(toContent(before), after && toContent(after), toContent(live)).filter(
+    (edit) => !isDeletion || !resumesJob(live, edit),
+  );
+  // No option overrides a danger, so a dangerous field is not offered as a conflict.
+  const dangers = differences.map((edit) => findDanger(change, live, edit));
+  const safeDifferences = differences.filter((_, index) => dangers[index] === undefined);
   const isConflict = (edit: FieldEdit): boolean =>
     !overwriteConflicts && (edit.isConflict || isUsersReplacement);
-  const conflicts = differences.filter(isConflict).map(formatFieldPath);
-  const dangers = new Map(
-    differences.filter((edit) => !isConflict(edit)).map((edit) => [edit, findDanger(change, live, edit)]),
-  );
-  const edits = [...dangers].flatMap(([edit, danger]) => (danger === undefined ? edit : []));
+  const conflicts = safeDifferences.filter(isConflict).map(formatFieldPath);
+  const edits = safeDifferences.filter((edit) => !isConflict(edit));
   const lostFinalizers =
     after === undefined
       ? []
@@ -131,9 +133,14 @@ function planUpdate(change: ObjectChange, live: JsonObject, { overwriteConflicts
         : [
             `${isUsersReplacement ? 'It was created again, and differs in' : 'Later changes conflict in'} ${conflicts.join(', ')}. --overwrite-conflicts reverts them.`,
           ]),
-      ...[...dangers.values()].filter((danger) => danger !== undefined),
+      ...new Set(dangers.filter((danger) => danger !== undefined)),
     ],
   };
+}
+
+/** A revert restores an unfinished Job as suspended, so that it does not run again. */
+function resumesJob(live: JsonObject, edit: FieldEdit): boolean {
+  return isKind(live, 'Job.batch') && formatFieldPath(edit) === 'spec.suspend' && edit.liveValue === true;
 }
 
 /** The next `kubectl apply` compares its file with this annotation. A later apply has replaced it for good. */
@@ -163,8 +170,12 @@ function findDanger({ type }: ObjectChange, live: JsonObject, edit: FieldEdit): 
           Number(edit.oldValue) < Number(edit.liveValue) &&
           getAtPath(live, ...scalingPolicy.split('.')) === 'Delete'));
   if (mayReleaseVolume) return `Reverting ${field} could erase a volume, so change it yourself.`;
-  const resumesJob = type === 'deleted' && isKind(live, 'Job.batch') && field === 'spec.suspend';
-  return resumesJob ? 'It stays suspended, because it would run again.' : undefined;
+  const isImmutable =
+    isKind(live, 'Secret', 'ConfigMap') && live['immutable'] === true && edit.path[0] !== 'metadata';
+  if (!isImmutable) return undefined;
+  return type === 'deleted'
+    ? 'It was replaced, and is immutable. Delete it, and run this command again.'
+    : 'It is immutable now, so export its old version and replace it yourself.';
 }
 
 /** Deleting one of these would take data with it that the incident did not create. */

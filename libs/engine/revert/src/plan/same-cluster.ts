@@ -30,7 +30,7 @@ export async function findClusterPrefixes(
       name: 'default',
     })),
   ];
-  let isOtherCluster = false;
+  let [isOtherCluster, isTooEarly] = [false, false];
   for (const witness of witnesses) {
     const live = await findObject(api, buildPath('v1', witness)).catch((error: unknown) => {
       if (hasStatus(error, 403)) return undefined;
@@ -44,7 +44,14 @@ export async function findClusterPrefixes(
     if (prefix !== undefined) return prefix === '/kubernetes.io/' ? [prefix, '/openshift.io/'] : [prefix];
     isOtherCluster = witness.resource === 'namespaces' && uids.some((uid) => uid !== '');
     if (isOtherCluster) break;
+    isTooEarly ||= witness.resource === 'namespaces';
   }
+  if (isTooEarly)
+    throw new RevertError(
+      'revert.other-cluster',
+      `the backup has no Namespace kube-system at revision ${view.revision}, so the cluster cannot be confirmed`,
+      { advice: 'Check the revisions. Without an argument, `etcd-kloset revert` lists the recent changes.' },
+    );
   throw new RevertError(
     'revert.other-cluster',
     `the context ${api.context} (${api.server}) ${isOtherCluster ? 'is not' : 'cannot be confirmed to be'} the cluster of this backup`,

@@ -1,5 +1,5 @@
 /* The checks that keep a revert from erasing a volume. */
-import { getStringAtPath, type JsonObject } from '@etcd-kloset/kubernetes';
+import { getStringAtPath, type JsonObject, toJson } from '@etcd-kloset/kubernetes';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import {
   buildPath,
@@ -8,8 +8,10 @@ import {
   findObject,
   type KubeApi,
   listObjects,
+  MANAGER,
   REQUESTS_AT_ONCE,
 } from '../cluster/kube-api.ts';
+import { managesField } from '../objects/field-managers.ts';
 import { getList, getMetadata, isKind, isTerminating } from '../objects/object-fields.ts';
 import { hasStatus } from '../revert-error.ts';
 import { isWrite, skipStep, type Step } from './plan-step.ts';
@@ -22,9 +24,15 @@ export interface VolumePlan {
     readonly policy: string;
     readonly volume: JsonObject;
   }[];
+  /** The volumes that an earlier run has retained, and whose claims this run finds terminating or restores. */
+  readonly volumesRetainedEarlier: readonly string[];
   /** The keys of the restored claims whose volume no longer exists. */
   readonly claimsWithoutVolume: ReadonlySet<string>;
 }
+
+/** Kubernetes cannot bind a claim to another volume, and a revert never deletes one. */
+export const REPLACE_VOLUME_ADVICE =
+  'delete the claim, its pods and its PersistentVolume, and run this command again with --recreate volumes.';
 
 export function isReservedFor(volume: JsonObject, claim: JsonObject): boolean {
   return ['namespace', 'name'].every(
@@ -38,16 +46,19 @@ export function getVolumeName(claim: JsonObject | undefined): string {
 
 /**
  * Any write may replace the pod that keeps a terminating claim alive, so the volumes of all such claims in the affected
- * namespaces are retained. If the user may not read them, the namespace is left alone.
+ * namespaces are retained. If the user may not read them, the objects that can affect a claim are left alone.
  */
 export async function planVolumes(api: KubeApi, steps: readonly Step[]): Promise<VolumePlan> {
   const volumesToRetain = new Map<string, VolumePlan['volumesToRetain'][number]>();
+  const volumesRetainedEarlier = new Set<string>();
   const retain = (volume: JsonObject): void => {
     const [name, policy] = [
       getMetadata(volume, 'name'),
       getStringAtPath(volume, 'spec', 'persistentVolumeReclaimPolicy'),
     ];
     if (policy !== 'Retain') volumesToRetain.set(name, { name, policy, volume });
+    else if (managesField(volume, MANAGER, ['spec', 'persistentVolumeReclaimPolicy']))
+      volumesRetainedEarlier.add(name);
   };
   const claimsWithoutVolume = new Set<string>();
   const replacements = new Map<Step, Step>();
@@ -82,7 +93,7 @@ export async function planVolumes(api: KubeApi, steps: readonly Step[]): Promise
         );
     } catch (error) {
       if (!hasStatus(error, 403)) throw error;
-      for (const step of ofNamespace.filter(isWrite))
+      for (const step of ofNamespace.filter(isWrite).filter(canAffectClaim))
         replacements.set(
           step,
           skipStep(step, `The volumes of its namespace cannot be checked: ${error.message}`),
@@ -105,8 +116,42 @@ export async function planVolumes(api: KubeApi, steps: readonly Step[]): Promise
   return {
     steps: steps.map((step) => replacements.get(step) ?? step),
     volumesToRetain: [...volumesToRetain.values()],
+    volumesRetainedEarlier: [...volumesRetainedEarlier],
     claimsWithoutVolume,
   };
+}
+
+/** A deleted object may own a claim, and the operator of a custom resource may replace pods that use one. */
+function canAffectClaim({ action, change: { place, before }, live }: Step): boolean {
+  const isCustomResource = place.group?.includes('.') === true && !place.group.endsWith('.k8s.io');
+  const namesClaim = (object: JsonObject | undefined): boolean =>
+    object !== undefined && /"(persistentVolumeClaim|volumeClaimTemplates?)"/i.test(toJson(object));
+  return action === 'delete' || isCustomResource || [before, live].some(namesClaim);
+}
+
+/** Explains why `--recreate volumes` cannot help a claim that an earlier run has restored with its deleted volume. */
+export async function reportClaimsWithOldVolume(api: KubeApi, steps: readonly Step[]): Promise<Step[]> {
+  const deletedVolumes = new Set(
+    steps.flatMap(({ change }) =>
+      change.type === 'deleted' && isKind(change.before, 'PersistentVolume') ? change.place.name! : [],
+    ),
+  );
+  const isDeleted = async (name: string): Promise<boolean> => {
+    try {
+      return deletedVolumes.has(name) || (await findObject(api, buildVolumePath(name))) === undefined;
+    } catch (error) {
+      if (hasStatus(error, 403)) return false;
+      throw error;
+    }
+  };
+  return mapConcurrently(steps, REQUESTS_AT_ONCE, async (step) => {
+    const { change, live, problems } = step;
+    const name = getVolumeName(live);
+    const hasOldVolume = name !== '' && name === getVolumeName(change.before) && !isTerminating(live);
+    if (change.type !== 'deleted' || !hasOldVolume || !(await isDeleted(name))) return step;
+    const problem = `It is already restored with its old volume ${name}. To get an empty one, ${REPLACE_VOLUME_ADVICE}`;
+    return { ...step, problems: [...problems, problem] };
+  });
 }
 
 /** The UIDs of the direct and indirect owners, whose deletion the garbage collector would pass on to these objects. */

@@ -2,6 +2,7 @@
 import { getAtPath, type JsonObject, LAST_APPLIED, toManifest } from '@etcd-kloset/kubernetes';
 import { findObject, UNFINISHED_MANAGER } from '../cluster/kube-api.ts';
 import { applyFieldEdits } from '../objects/field-edits.ts';
+import { withManager } from '../objects/field-managers.ts';
 import {
   getFields,
   getList,
@@ -11,7 +12,7 @@ import {
   withoutFields,
 } from '../objects/object-fields.ts';
 import { buildObjectPath, isSameWrite, planStep, type Step } from '../plan/plan-step.ts';
-import { getVolumeName } from '../plan/volumes.ts';
+import { getVolumeName, REPLACE_VOLUME_ADVICE } from '../plan/volumes.ts';
 import { hasStatus, RevertError } from '../revert-error.ts';
 import { changedSincePlanError, MAX_ATTEMPTS, type WriteContext } from './write-context.ts';
 
@@ -52,9 +53,9 @@ async function sendStep(context: WriteContext, step: Step): Promise<JsonObject |
     await api.request('DELETE', path, { preconditions, propagationPolicy: 'Background' });
     return undefined;
   }
-  return edits.length === 0
-    ? live
-    : api.request('PUT', `${path}?fieldManager=${UNFINISHED_MANAGER}`, applyFieldEdits(live!, edits));
+  if (action !== 'update') return live;
+  const edited = withManager(applyFieldEdits(live!, edits), UNFINISHED_MANAGER);
+  return api.request('PUT', `${path}?fieldManager=${UNFINISHED_MANAGER}`, edited);
 }
 
 async function createObject(context: WriteContext, step: Step): Promise<JsonObject> {
@@ -71,7 +72,11 @@ async function createObject(context: WriteContext, step: Step): Promise<JsonObje
   const lacksVolume = plan.claimsWithoutVolume.has(key);
   const recreate = plan.options.recreate.filter((what) => what !== 'volumes' || lacksVolume);
   const create = (object: JsonObject): Promise<JsonObject> =>
-    api.request('POST', `${buildObjectPath(step.change, true)}?fieldManager=${UNFINISHED_MANAGER}`, object);
+    api.request(
+      'POST',
+      `${buildObjectPath(step.change, true)}?fieldManager=${UNFINISHED_MANAGER}`,
+      withManager(object, UNFINISHED_MANAGER),
+    );
   const object = buildRestoredObject(before, toManifest(before, { recreate }).manifest);
   const keepsAddresses = isKind(before, 'Service') && !recreate.includes('addresses');
   // A load balancer outside the cluster knows the node ports, which a manifest omits.
@@ -96,7 +101,7 @@ async function createObject(context: WriteContext, step: Step): Promise<JsonObje
   if (lacksVolume)
     reportLoss(
       step,
-      `Its volume ${getVolumeName(before)} was deleted, and a backup of etcd does not have its contents. ${recreate.includes('volumes') ? 'It gets an empty one.' : 'Check that the storage still exists.'}`,
+      `Its volume ${getVolumeName(before)} was deleted, and a backup of etcd does not have its contents. ${recreate.includes('volumes') ? 'It gets an empty one.' : `Check that the storage still exists. If it does not, ${REPLACE_VOLUME_ADVICE}`}`,
     );
   if (before['type'] === 'kubernetes.io/service-account-token')
     reportLoss(step, 'It has a new token, which its clients need.');

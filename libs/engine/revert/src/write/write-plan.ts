@@ -3,6 +3,7 @@ import { getStringAtPath, type JsonObject, rankForApply } from '@etcd-kloset/kub
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { buildVolumePath, createOwnerFinder, type KubeApi, REQUESTS_AT_ONCE } from '../cluster/kube-api.ts';
 import { type ObjectChange } from '../incident/object-changes.ts';
+import { type ChangeRange } from '../incident/revert-command.ts';
 import { getMetadata, withFields } from '../objects/object-fields.ts';
 import { type RevertPlan } from '../plan/plan-revert.ts';
 import { buildObjectPath, isWrite, type Step } from '../plan/plan-step.ts';
@@ -15,8 +16,8 @@ export interface RevertOutcome {
   readonly written: ReadonlySet<ObjectChange>;
   /** What failed or was lost while writing. The problems of the plan are not repeated. */
   readonly problems: ReadonlyMap<ObjectChange, ReadonlySet<string>>;
-  /** The revisions of the writes, which a later revert can reverse. Undefined if nothing was written. */
-  readonly revisions: { readonly from: number; readonly to: number } | undefined;
+  /** What this run has changed, including unfinished objects. Undefined if nothing was written. */
+  readonly writes: ChangeRange | undefined;
 }
 
 interface WriteOptions {
@@ -24,6 +25,8 @@ interface WriteOptions {
   readonly waitMs: number;
   readonly note: (sentence: string) => void;
   readonly signal: AbortSignal;
+  /** Receives a function that lists the writes so far, for a run that ends with an error. */
+  readonly onStart?: (listWrites: () => RevertOutcome['writes']) => void;
 }
 
 const RETRY_MS = 1000;
@@ -32,7 +35,7 @@ const RETRY_MS = 1000;
 export async function writePlan(
   cluster: KubeApi,
   plan: RevertPlan,
-  { waitMs, note, signal }: WriteOptions,
+  { waitMs, note, signal, onStart }: WriteOptions,
 ): Promise<RevertOutcome> {
   const revisions = { from: Infinity, to: 0 };
   const recordRevision = (object: JsonObject | undefined): void => {
@@ -71,6 +74,19 @@ export async function writePlan(
       problems.set(change, (problems.get(change) ?? new Set<string>()).add(sentence)),
   };
   const firstWrites = new Map<Step, WrittenStep>();
+  const listWrites = (): RevertOutcome['writes'] => {
+    const changes = Array.from(firstWrites.values(), ({ step: { change, action } }) => ({
+      place: change.place,
+      type:
+        action === 'create'
+          ? ('created' as const)
+          : action === 'delete'
+            ? ('deleted' as const)
+            : ('changed' as const),
+    }));
+    return changes.length === 0 || revisions.to === 0 ? undefined : { ...revisions, changes };
+  };
+  onStart?.(listWrites);
   const written = new Set<ObjectChange>();
   const waiting = new Map<Step, RevertError>();
   const restoresDefinition = plan.steps.some(
@@ -137,7 +153,7 @@ export async function writePlan(
   await carryOutInOrder(writes.filter(createsInterceptor));
   await retryWaiting();
   for (const [step, error] of [...stillWaiting, ...waiting]) context.reportLoss(step, describeFailure(error));
-  return { written, problems, revisions: written.size === 0 || revisions.to === 0 ? undefined : revisions };
+  return { written, problems, writes: listWrites() };
 }
 
 /** Webhooks, admission policies and API services return last, because they refuse requests until their pods run. */

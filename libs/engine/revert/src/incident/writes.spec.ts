@@ -1,0 +1,177 @@
+import { type KeyEntry, type KeyView } from '@etcd-kloset/inspect';
+import { createDecryptor, type JsonObject, toJson } from '@etcd-kloset/kubernetes';
+import { listBursts, toBurstDocument } from './bursts.ts';
+import { endAlertAtLastDeletion, type History, type Version } from './history.ts';
+import { readObjectChanges } from './object-changes.ts';
+import { buildUndoCommand } from './revert-command.ts';
+
+/** A write of an object's `spec` by a manager, a deletion, or a value that cannot be decrypted. */
+type TestWrite = readonly [object: string, spec?: JsonObject | 'encrypted', manager?: string];
+
+/** The objects in `existing` have revision 1. The writes follow, five seconds apart. */
+function buildHistory(existing: readonly TestWrite[], writes: readonly TestWrite[]): History {
+  const values = new Map<KeyEntry, string>();
+  const view = {
+    readValues(entries: KeyEntry[], receive: (at: number, value: Uint8Array) => void): Promise<void> {
+      entries.forEach((entry, at) => receive(at, Buffer.from(values.get(entry)!)));
+      return Promise.resolve();
+    },
+  } as unknown as KeyView;
+  const source = { view, decryptor: createDecryptor([]) };
+  const toVersion = ([object, spec, manager]: TestWrite, revision: number): Version => {
+    if (spec === undefined) return { revision };
+    const managedFields = manager === undefined ? [] : [{ manager, time: String(revision) }];
+    const metadata = { name: object, uid: object, managedFields };
+    const entry = { key: Buffer.from(object), valueSize: 1 } as unknown as KeyEntry;
+    const isEncrypted = spec === 'encrypted';
+    values.set(
+      entry,
+      isEncrypted ? 'k8s:enc:aescbc:v1:k1:x' : toJson({ apiVersion: 'v1', kind: 'Thing', metadata, spec }),
+    );
+    return { revision, value: { entry, source } };
+  };
+  const versions = [
+    ...existing.map((write) => ({ key: write[0], version: toVersion(write, 1) })),
+    ...writes.map((write, index) => ({ key: write[0], version: toVersion(write, index + 2) })),
+  ];
+  const findWriteTime = (revision: number): Date => new Date(revision * 5000);
+  return {
+    period: {
+      from: 1,
+      to: writes.length + 1,
+      ranges: [],
+      findWriteTime,
+      start: findWriteTime(2),
+      endOfBackup: undefined,
+      warnings: [],
+    },
+    last: source,
+    hasEveryWrite: true,
+    keys: Array.from(
+      Map.groupBy(versions, ({ key }) => key),
+      ([key, ofKey]) => {
+        const [resource = '', name] = key.split('/');
+        return { key, place: { prefix: '/', resource, name }, versions: ofKey.map(({ version }) => version) };
+      },
+    ),
+  };
+}
+
+async function select(history: History, ...authors: string[]): Promise<unknown[]> {
+  const selection = { prefixes: ['/'], namespaces: [], kinds: [], names: [], labels: [], authors };
+  const { changes, unreadable } = await readObjectChanges(history, selection);
+  return [
+    ...changes.map(({ key, type, before, after }) => [key, type, before?.['spec'], after?.['spec']]),
+    ...unreadable.map(({ key }) => [key, 'unreadable']),
+  ];
+}
+
+const listCommands = async (history: History): Promise<string[]> =>
+  (await listBursts(history)).bursts.map((burst) => toBurstDocument(burst, {}).command);
+
+describe('bursts that overlap', () => {
+  const history = buildHistory(
+    ['apps/a', 'apps/b', 'apps/c', 'disks/d'].map((object) => [object, { size: 2, image: 1 }]),
+    [
+      ['apps/c'],
+      ['apps/a', { size: 0, image: 1 }],
+      ['disks/d', { size: 3, image: 1 }],
+      ['apps/a', { size: 0, image: 2 }, 'CI'],
+      ['apps/new', {}, 'CI'],
+      ['apps/b', { size: 0, image: 1 }],
+      ['disks/d'],
+    ],
+  );
+
+  it('have commands that name their authors, and that delete what they created', async () => {
+    expect(await listCommands(history)).toEqual([
+      'etcd-kloset revert 1..8 --kind apps,disks --name c,d --by deletions',
+      'etcd-kloset revert 2..7 --kind apps --name a,b --by unknown',
+      'etcd-kloset revert 3..4 --kind disks --name d --by unknown',
+      'etcd-kloset revert 4..6 --kind apps --name a,new --by ci --delete-created',
+    ]);
+  });
+
+  it('restore deleted objects as they were just before their deletion, and nothing else', async () => {
+    expect(await select(history, 'deletions')).toEqual([
+      ['apps/c', 'deleted', { size: 2, image: 1 }, undefined],
+      ['disks/d', 'deleted', { size: 3, image: 1 }, undefined],
+    ]);
+  });
+
+  it("leave out other managers' writes to the same object", async () => {
+    expect(await select(history, 'ci')).toEqual([
+      ['apps/a', 'changed', { size: 0, image: 1 }, { size: 0, image: 2 }],
+      ['apps/new', 'created', undefined, {}],
+    ]);
+    expect((await select(history, 'unknown'))[0]).toEqual([
+      'apps/a',
+      'changed',
+      { size: 2, image: 1 },
+      { size: 0, image: 1 },
+    ]);
+  });
+});
+
+it("another manager's write between two selected ones is not part of the incident", async () => {
+  const history = buildHistory(
+    [['apps/a', { x: 1, y: 1, z: 1 }]],
+    [
+      ['apps/a', { x: 2, y: 1, z: 1 }, 'script'],
+      ['apps/a', { x: 7, y: 7, z: 1 }, 'human'],
+      ['apps/a', { x: 7, y: 7, z: 2 }, 'script'],
+    ],
+  );
+  expect(await select(history, 'script')).toEqual([
+    ['apps/a', 'changed', { x: 1, y: 1, z: 1 }, { x: 2, y: 1, z: 2 }],
+  ]);
+});
+
+it('a write that cannot be read is reported for every manager', async () => {
+  const history = buildHistory([['secrets/a', 'encrypted']], [['secrets/a', 'encrypted']]);
+  expect(await select(history, 'helm')).toEqual([['secrets/a', 'unreadable']]);
+  expect(await select(history, 'deletions')).toEqual([]);
+});
+
+it("an alert's incident ends with its last counted deletion, whatever is written later", async () => {
+  const history = buildHistory(
+    ['secrets/a', 'secrets/b', 'jobs/later', 'secrets/c'].map((object) => [object, {}]),
+    [['secrets/a'], ['secrets/b'], ['jobs/later'], ['secrets/c', { size: 1 }]],
+  );
+  const deletions = { includesNamespace: (): boolean => true };
+  const incident = endAlertAtLastDeletion({ ...history, period: { ...history.period, deletions } });
+  expect(incident.period.to).toBe(3);
+  expect(await select(incident)).toEqual(
+    ['secrets/a', 'secrets/b'].map((key) => [key, 'deleted', {}, undefined]),
+  );
+});
+
+describe('the command that undoes a revert', () => {
+  it('selects both of its writes to an object, and nothing that others created', async () => {
+    const history = buildHistory(
+      [],
+      [
+        ['apps/a', { suspend: true }, 'etcd-kloset-revert'],
+        ['apps/other', {}, 'kubectl'],
+        ['apps/a', { suspend: false }, 'kubectl'],
+      ],
+    );
+    expect(await select(history, 'etcd-kloset-revert')).toEqual([
+      ['apps/a', 'created', undefined, { suspend: false }],
+    ]);
+  });
+
+  it('names every object if the revert has deleted one', () => {
+    const build = (type: 'created' | 'deleted'): string => {
+      const changes = ['a', 'b', 'c', 'd'].map((name) => ({
+        place: { prefix: '/', resource: 'apps', name },
+        type,
+      }));
+      return buildUndoCommand({ from: 1, to: 9, changes }, {});
+    };
+    expect([build('created'), build('deleted')]).toEqual([
+      'etcd-kloset revert 1..9 --kind apps --by etcd-kloset-revert --delete-created',
+      'etcd-kloset revert 1..9 --kind apps --name a,b,c,d --by etcd-kloset-revert --by deletions',
+    ]);
+  });
+});

@@ -1,0 +1,128 @@
+/* Attributes each write to its author. The list of bursts and `--by` share this rule, so a burst's command selects that burst. */
+import { type JsonObject, type ObjectKey } from '@etcd-kloset/kubernetes';
+import { UNFINISHED_MANAGER } from '../cluster/kube-api.ts';
+import { applyFieldEdits, listFieldEdits } from '../objects/field-edits.ts';
+import { findWriter, hasManager } from '../objects/field-managers.ts';
+import { getMetadata, toContent } from '../objects/object-fields.ts';
+import { type ChangeType, classifyChange, isRoutineChange } from './classify-change.ts';
+import { type KeyHistory, type StoredObject, type Version } from './history.ts';
+import { type Period } from './period.ts';
+
+/** Kubernetes does not record who deleted an object, so all deletions have this author. */
+export const DELETIONS = 'deletions';
+/** The author of a write whose field manager is not recorded. */
+export const UNKNOWN_AUTHOR = 'unknown';
+
+interface Write {
+  readonly previous: Version | undefined;
+  readonly version: Version;
+  readonly type: ChangeType;
+  readonly fields: readonly string[];
+  readonly manager: string | undefined;
+}
+
+type Objects = Map<Version | undefined, StoredObject>;
+
+/** One second, and a margin for the delay with which the follower receives a write. */
+const REPEAT_MS = 3000;
+
+/** Helm 3 writes its records as `Helm`, and the objects of a release as `helm`, so case is ignored. */
+export function getAuthor({ type, manager }: Write): string {
+  return type === 'deleted' ? DELETIONS : (manager?.toLowerCase() ?? UNKNOWN_AUTHOR);
+}
+
+/** The versions that `listWrites` needs. */
+export function listVersionsOfPeriod({ versions }: KeyHistory, { from }: Period): readonly Version[] {
+  const firstIndex = versions.findLastIndex(({ revision }) => revision <= from);
+  return versions.slice(Math.max(0, firstIndex));
+}
+
+/** Lists the writes to one key in a period, without status updates and routine changes. */
+export function listWrites({ place, versions }: KeyHistory, objects: Objects, period: Period): Write[] {
+  const writes: Write[] = [];
+  for (const [index, version] of versions.entries()) {
+    if (version.revision <= period.from) continue;
+    const previous = versions[index - 1];
+    const write = describeWrite(place, objects.get(previous), objects.get(version));
+    if (write === undefined) continue;
+    // Managed fields have times in seconds, so they do not show that a manager has written twice in one.
+    const last = writes.at(-1);
+    const isRepeated =
+      write.type === 'changed' &&
+      last !== undefined &&
+      last.manager !== UNFINISHED_MANAGER &&
+      +period.findWriteTime(version.revision) - +period.findWriteTime(last.version.revision) <= REPEAT_MS;
+    const manager = write.manager ?? (isRepeated ? last.manager : undefined);
+    writes.push({ previous, version, ...write, manager });
+  }
+  return writes;
+}
+
+function describeWrite(
+  place: ObjectKey,
+  previous: StoredObject | undefined,
+  next: StoredObject | undefined,
+): Pick<Write, 'type' | 'fields' | 'manager'> | undefined {
+  if ((previous?.problem ?? next?.problem) !== undefined)
+    return {
+      type: previous === undefined ? 'created' : next === undefined ? 'deleted' : 'changed',
+      fields: [],
+      manager: undefined,
+    };
+  const change = classifyChange(previous?.object, next?.object);
+  if (change === undefined || isRoutineChange(change.type, place, (previous ?? next)!.object!))
+    return undefined;
+  if (change.type === 'deleted') return { ...change, manager: undefined };
+  // The first write of a revert adds its manager, and the second one removes it.
+  const [wasUnfinished, isUnfinished] = [previous, next].map((stored) =>
+    hasManager(stored?.object, (name) => name === UNFINISHED_MANAGER),
+  );
+  return {
+    ...change,
+    manager:
+      wasUnfinished === isUnfinished ? findWriter(previous?.object, next!.object!) : UNFINISHED_MANAGER,
+  };
+}
+
+/**
+ * Returns an object's states before and after the writes of some authors, as if no other author had written in between.
+ * The second state is added to `objects`.
+ *
+ * @returns undefined if these authors have not written to the object
+ */
+export function isolateWrites(
+  allWrites: readonly Write[],
+  authors: readonly string[],
+  objects: Objects,
+): { before: Version | undefined; after: Version | undefined } | undefined {
+  const isSelected = (write: Write): boolean =>
+    authors.some((author) => author.toLowerCase() === getAuthor(write));
+  // Any manager may have written a value that cannot be read, so the plan must report it.
+  const unreadable = allWrites.find(
+    (write) =>
+      [write.previous, write.version].some((version) => objects.get(version)?.problem !== undefined) &&
+      (write.type === 'deleted' ? isSelected(write) : authors.some((author) => author !== DELETIONS)),
+  );
+  if (unreadable !== undefined) return { before: unreadable.previous, after: unreadable.version };
+  const selected = allWrites.filter(isSelected);
+  if (selected.length === 0) return undefined;
+  const findBefore = ([first]: readonly Write[]): Version | undefined =>
+    first!.type === 'created' ? undefined : first!.previous;
+  if (selected.some(({ type }) => type === 'deleted'))
+    return { before: findBefore(selected), after: undefined };
+  const read = (version: Version | undefined): JsonObject => objects.get(version)!.object!;
+  const getUid = ({ version }: Write): string => getMetadata(read(version), 'uid');
+  const writes = selected.filter((write) => getUid(write) === getUid(selected.at(-1)!));
+  const object = writes.slice(1).reduce((isolated, { previous, version }) => {
+    // What differs between the isolated state and the previous version was written by other authors.
+    const next = read(version);
+    const edits = listFieldEdits(toContent(isolated), toContent(read(previous)), toContent(next));
+    return applyFieldEdits(
+      next,
+      edits.filter(({ isConflict }) => !isConflict),
+    );
+  }, read(writes[0]!.version));
+  const after = { revision: writes.at(-1)!.version.revision };
+  objects.set(after, { object, unknownFields: [] });
+  return { before: findBefore(writes), after };
+}
