@@ -27,7 +27,7 @@ await describeWith(requireEtcd(), 'the revision of a Kubernetes cluster', (tools
   const words = (...more: string[]): string[] => ['recover', ...more, '--yes', '--host-root', host.root];
   const recover = async (...more: string[]): Promise<CommandResult> => {
     const result = await runCommand(words(...more), host.environment);
-    expect(result).toMatchObject({ code: 0 });
+    expect(result.code === 0 ? '' : result.stderr).toBe('');
     return result;
   };
   const backUp = async (): Promise<string> => {

@@ -150,7 +150,7 @@ await describeWith(
           await minio.stop();
         }
         expect((await show('status --retry-timeout 1s', 1, variables)).text).toMatch(
-          /it refuses connections[^:]*\. Check that the server is up[^.]*\.$/,
+          /etcd-kloset: Could not .*: it refuses connections\. \(Tried \d+ times?\.\) \([\d.:]+\) Check that the server is up[^.]*\.$/,
         );
       });
 

@@ -100,15 +100,9 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
     await expectListed('abandoned retired, hourly retired', 'true');
   });
 
-  it('accept a backup request, unless they have left the configuration file', async () => {
+  it('refuse a backup request if they have left the configuration file', async () => {
     const { body } = await call(api, 'requestBackup', 404, { params: { cluster: 'file' } });
     expect(JSON.stringify(body)).toContain('has disappeared from the configuration file');
-    const { job } = (await call(api, 'requestBackup', 202, { params: { cluster: 'daily' } })).body;
-    // No worker runs here, and a waiting job would open `worker.stopped` in the later tests.
-    await fetch(`${api.url}/v1/jobs/${job.id}/cancel`, {
-      method: 'POST',
-      headers: { authorization: `Bearer ${api.tokens.admin}` },
-    });
   });
 
   it('are not left out while another installation has them in its file', async () => {
@@ -169,5 +163,11 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
       setting: 'RPO',
       value: '5 hours',
     });
+  });
+
+  // This test is last, because no worker runs here, and the waiting job opens `worker.stopped`.
+  it('accept a backup request if they back themselves up', async () => {
+    const { body } = await call(api, 'requestBackup', 202, { params: { cluster: 'hourly' } });
+    expect(body.job.cluster).toBe('hourly');
   });
 });

@@ -186,8 +186,10 @@ await describeWith(requireRedis(), 'an event reader', (program) => {
   it('reports a gap and repeats no older events when Redis has lost its newest entries', async () => {
     const [, left, lost] = [await emit('a'), await emit('b'), await emit('c')];
     // Simulate a power failure that loses the last write.
-    await redis.client.xdel(keys.events(redis.prefix), lost.id);
-    await redis.client.call('XSETID', keys.events(redis.prefix), left.id);
+    const stream = keys.events(redis.prefix);
+    const survivors = await redis.client.xrange(stream, '-', left.id);
+    await redis.client.del(stream);
+    for (const [id, fields] of survivors) await redis.client.xadd(stream, id, ...fields);
     const gaps: EventGap[] = [];
     const { take } = reader({ from: lost.id, onGap: (gap) => gaps.push(gap) });
     const next = take(1);
