@@ -35,9 +35,11 @@ export async function runInTerminal(
   const remaining = [...dialogue];
   let raw = '';
   let answeredUpTo = 0;
-  const readOutput = (): string => stripVTControlCharacters(
-      raw.replace(/[^\n]+/g, (line) => line.split(ERASE_LINE).at(-1)!),
-    ).replaceAll('\r', '');
+  const readOutput = (): string =>
+    stripVTControlCharacters(raw.replace(/[^\n]+/g, (line) => line.split(ERASE_LINE).at(-1)!)).replaceAll(
+      '\r',
+      '',
+    );
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     raw += text;
     const output = readOutput();

@@ -28,7 +28,14 @@ export function describeIntrusion(
     }),
     asOf: 'TIME',
     time: 'now',
-    ...{ store, storeId, cluster, keyFile, keyCommand, passphraseFile, sshProgram, distribution },
+    store,
+    storeId,
+    cluster,
+    keyFile,
+    keyCommand,
+    passphraseFile,
+    sshProgram,
+    distribution,
   });
   const summary =
     storeOptions.asOf === undefined
