@@ -23,7 +23,7 @@ export async function buildWriteBackCommands(
   const folders = new Set([...selectedKeys].map(getFolder));
   const existingKeys = await listExistingKeys(view);
   const deletedKeys = areDeleted ? ((await view.listDeletedKeys?.(() => true, true)) ?? []) : [];
-  // A folder keeps the command short, but it must not bring back a key that was not selected, and an
+  // A folder keeps the command short, but it must not restore a key that was not selected, and an
   // existing key may have been deleted since.
   for (const {
     entry: { latin1Key },
@@ -38,7 +38,7 @@ export async function buildWriteBackCommands(
     (areDeleted ? deletedKeys : existingKeys).filter(({ entry }) => selectedKeys.has(entry.latin1Key)),
   );
   return groups.map(({ revision, keys }) => {
-    // With several revisions, a folder would bring back older versions of the other groups' keys.
+    // With several revisions, a folder would restore older versions of the other groups' keys.
     const names = keys.map((key) =>
       groups.length === 1 && keys.length > 1 && folders.has(getFolder(key)) ? getFolder(key) : key,
     );
