@@ -81,5 +81,5 @@ export function useEvents(eventOptions: EventOptions) {
       abortController.abort();
     };
   }, [initialOptions, isVisible]);
-  return { seen: seenEvents, isLost: isConnectionLost, isLoading, error };
+  return { seen: seenEvents, isLost: isConnectionLost, isLoading: isLoading && !isConnectionLost, error };
 }
