@@ -4,6 +4,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   describeWith,
+  needs,
   reserveFreePorts,
   type Reaper,
   requireEtcd,
@@ -77,7 +78,8 @@ await describeWith(requireEtcd(), 'the revision of a Kubernetes cluster', (tools
     await expectAboveSeen('between the recoveries');
   });
 
-  it('rises when only the journal remembers the highest revision', async () => {
+  // Without a data directory, the recovery gives the new one to the unit's user, who is root.
+  needs('root').it('rises when only the journal remembers the highest revision', async () => {
     execFileSync(path.join(host.root, 'bin/systemctl'), ['stop', 'etcd.service']);
     while (host.isRunning) await sleep(50);
     for (const disk of ['etcd', 'etcd-wal'])
