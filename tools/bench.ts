@@ -1,7 +1,7 @@
 /**
  * Measures speed and size, and compares them with other tools in the same run:
  *
- *   npm run bench [-- engine|services|follow|point-in-time|storage|disk|life|look|ageing|recovery|console|fleet|controller|memory|revert] [options]
+ *   npm run bench [-- engine|services|follow|load|point-in-time|storage|disk|life|look|ageing|recovery|console|fleet|controller|memory|revert] [options]
  *
  * Absolute timings vary between runs, so rely on the ratios.
  */
@@ -14,6 +14,7 @@ const DEFAULT_BENCHES = [
   'engine',
   'services',
   'follow',
+  'load',
   'point-in-time',
   'storage',
   'disk',

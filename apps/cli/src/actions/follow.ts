@@ -5,8 +5,9 @@ import {
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { followCluster } from '@etcd-kloset/change-log';
-import { type Action } from '../commands/command.ts';
+import { type Invocation } from '../commands/command.ts';
 import { type followOptions } from '../commands/follow.ts';
+import { tuneCollectorForFollower } from '../gc-tuning.ts';
 import { type Report } from '../output/report.ts';
 import { requireClusterName } from '../store/cluster-name.ts';
 import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
@@ -27,7 +28,10 @@ const RETRY_TIMEOUT_MS = 30_000;
 /** The first segment is stored early, so that the `status` command and standby hosts can see that the follower is running. */
 const FIRST_INTERVAL_MS = 10_000;
 
-export const follow: Action<typeof followOptions> = async (invocation) => {
+export async function follow(
+  invocation: Invocation<typeof followOptions>,
+  maxHeartbeatMs?: number,
+): Promise<0> {
   const { options, report, signal } = invocation;
   collectLabels(options.label);
   requirePresetForAttachRoot(options);
@@ -53,10 +57,12 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
     reportBackupResult(summary, oneLineReporter, stageTimer);
     return summary;
   };
+  const endTuning = tuneCollectorForFollower();
   await followCluster({
     connection: etcdConnectionSettings,
     everyMs: options.interval,
     firstIntervalMs: FIRST_INTERVAL_MS,
+    maxHeartbeatMs,
     hashIntervalMs: options.hashInterval,
     signal,
     note: report.note,
@@ -87,6 +93,6 @@ export const follow: Action<typeof followOptions> = async (invocation) => {
         );
       },
     },
-  });
+  }).finally(endTuning);
   return 0;
-};
+}

@@ -149,12 +149,14 @@ export class ClusterWatcher {
       if (!wasReceivedLate) this.#upToDateAt = receivedAtMs;
       else if (contactLostAt !== undefined && receivedRevisions.revision > lastBacklogRevision)
         this.#upToDateAt = contactLostAt;
+      const { liveKeys, liveNodes } = countLiveKeys(revisionWithRows);
       pendingSegments.addRevision(
         revisionWithRows,
         {
           atMs: receivedAtMs,
           isLate: wasReceivedLate,
-          ...countLiveKeys(revisionWithRows),
+          liveKeys,
+          liveNodes,
           clockErrorMs: clock.getClockSkewMs(),
           notBeforeMs: wasReceivedLate ? this.#upToDateAt : undefined,
         },

@@ -41,7 +41,12 @@ const PROGRESS_NOTE_MS = 60 * 60_000;
 export async function followCluster(options: FollowOptions): Promise<void> {
   const { signal } = options;
   const clock = new FollowerClock();
-  const pendingSegments = new PendingSegments(options.memoryBudget, clock, options.everyMs);
+  const pendingSegments = new PendingSegments(
+    options.memoryBudget,
+    clock,
+    options.everyMs,
+    options.maxHeartbeatMs,
+  );
   const storedUntilTracker = new StoredTimes(options.onStored);
   const [failureController, watcherEndedController] = [new AbortController(), new AbortController()];
   const abortWithError = (error: unknown): void => {

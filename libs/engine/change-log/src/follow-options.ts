@@ -36,6 +36,8 @@ export interface FollowOptions extends Pick<Observer, 'note' | 'warn'> {
   readonly everyMs: number;
   /** When the first changes are stored, if that is sooner than `everyMs`. */
   readonly firstIntervalMs?: number | undefined;
+  /** The longest pause between the empty segments of an idle cluster. Default: five minutes. */
+  readonly maxHeartbeatMs?: number | undefined;
   /** How often the members are asked for a HashKV if no compaction provides one. Default: one hour. */
   readonly hashIntervalMs?: number | undefined;
   /** Stops the follower. It stores its buffered changes first. */

@@ -7,11 +7,13 @@ const SLACK_MS = 30_000;
 /** Decides when the follower of an idle cluster stores a heartbeat: after one interval, and then at growing intervals. */
 export class HeartbeatSchedule {
   readonly #everyMs: number;
+  readonly #maxDelayMs: number;
   /** The time of the last change, in milliseconds. Like the other times in this class, it is a `performance.now()` value. */
   #lastChangeAt = 0;
   #lastSegmentAt = 0;
 
-  constructor(everyMs: number) {
+  constructor(everyMs: number, maxDelayMs = MAX_DELAY_MS) {
+    this.#maxDelayMs = maxDelayMs;
     this.#everyMs = everyMs;
   }
 
@@ -34,7 +36,7 @@ export class HeartbeatSchedule {
     return Math.max(
       MIN_DELAY_MS,
       this.#everyMs,
-      Math.min(this.#lastSegmentAt - this.#lastChangeAt, MAX_DELAY_MS),
+      Math.min(this.#lastSegmentAt - this.#lastChangeAt, this.#maxDelayMs),
     );
   }
 }

@@ -95,15 +95,20 @@ export class PendingSegment {
 
   addRevision(
     { revision, rows }: WatchedRows,
-    arrival: Arrival,
+    { atMs, isLate, clockErrorMs, notBeforeMs, liveKeys, liveNodes }: Arrival,
     deletedLeases?: Promise<DeletedLeases>,
   ): void {
     const bytes = concatUnpooled(rows.flatMap(({ key, value }) => [key, value]));
+    // The fields are listed, because V8 is slow to spread an object into a larger one.
     this.revisions.push({
-      ...arrival,
+      isLate,
+      clockErrorMs,
+      notBeforeMs,
+      liveKeys,
+      liveNodes,
       // Use the previous revision's time if it is later, because times must ascend. A later time is still an upper
       // bound for the write.
-      atMs: Math.max(arrival.atMs, this.revisions.at(-1)?.atMs ?? 0),
+      atMs: Math.max(atMs, this.revisions.at(-1)?.atMs ?? 0),
       revision: Number(revision),
       bytes,
       lengths: rows.map(({ key, value }) => key.length + value.length),
@@ -132,7 +137,10 @@ export class PendingSegment {
 
   get rows(): Parameters<typeof putSegment>[2] {
     return {
-      bytes: concatUnpooled(this.revisions.map(({ bytes }) => bytes)),
+      bytes:
+        this.revisions.length === 1
+          ? this.revisions[0]!.bytes
+          : concatUnpooled(this.revisions.map(({ bytes }) => bytes)),
       lengths: Uint32Array.from(this.revisions.flatMap(({ lengths: rowLengths }) => rowLengths)),
       tombstones: Uint8Array.from(this.revisions.flatMap(({ tombstones: tombstoneFlags }) => tombstoneFlags)),
     };
@@ -200,16 +208,18 @@ export class PendingSegment {
         const valueStart = rowStart + (isDeletion ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE);
         const rowEnd = (rowStart += length);
         findUserKey(bytes, valueStart, rowEnd, keyBounds);
+        const { isLeaseEnd = false, leasedKeys } = leasesByRevision.get(revision) ?? {};
+        const keyBytes = bytes.subarray(keyBounds.keyStart, keyBounds.keyEnd);
         const change = {
-          key: bytes.subarray(keyBounds.keyStart, keyBounds.keyEnd),
+          key: keyBytes,
+          hadLease: leasedKeys?.has(keyBytes),
           revision,
           atMs,
           liveKeys,
           liveNodes,
         };
         if (isDeletion) {
-          const { isLeaseEnd = false, leasedKeys } = leasesByRevision.get(revision) ?? {};
-          counter.addDeletion({ ...change, hadLease: leasedKeys?.has(change.key) }, prefixes, isLeaseEnd);
+          counter.addDeletion(change, prefixes, isLeaseEnd);
           continue;
         }
         const isParsed = parseCanonicalKeyValue(bytes, valueStart, rowEnd, keyValueFields);

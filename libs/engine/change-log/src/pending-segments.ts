@@ -45,9 +45,14 @@ export class PendingSegments {
   #closedAt = performance.now();
 
   /** @param everyMs how often buffered changes are stored */
-  constructor(budget?: SharedMemoryBudget, clock = new FollowerClock(), everyMs = 0) {
+  constructor(
+    budget?: SharedMemoryBudget,
+    clock = new FollowerClock(),
+    everyMs = 0,
+    maxHeartbeatMs?: number,
+  ) {
     this.#clock = clock;
-    this.#heartbeats = new HeartbeatSchedule(everyMs);
+    this.#heartbeats = new HeartbeatSchedule(everyMs, maxHeartbeatMs);
     this.#budget = budget;
     budget?.setUsage(this, 0);
   }
@@ -154,6 +159,9 @@ export class PendingSegments {
   ): void {
     // Late revisions get segments of their own. Readers recognise them by the missing write times.
     if (this.#openSegment!.revisions.at(-1)?.isLate === !arrival.isLate) this.closeOpenSegment();
+    // So does a revision that fills a segment alone, which is then stored without another copy.
+    if (revision.rows.reduce((sum, { value }) => sum + value.length, 0) >= FULL_SEGMENT_BYTES)
+      this.closeOpenSegment();
     const openSegment = this.#openSegment!;
     openSegment.addRevision(revision, arrival, deletedLeases);
     openSegment.leases.push(...leases);
@@ -162,7 +170,9 @@ export class PendingSegments {
         ? this.#newestClusterRevision.atMs
         : undefined;
     if (openSegment.bytes >= FULL_SEGMENT_BYTES) this.closeOpenSegment();
-    this.#updateBudgetAndWake();
+    this.#budget?.setUsage(this, this.#bytes);
+    // The writer waits only for the first change and for closed segments, and waking it for every write is expensive.
+    if (openSegment.revisions.length === 1) this.wake();
   }
 
   /** Drops the buffered revisions that are greater than the given one. */

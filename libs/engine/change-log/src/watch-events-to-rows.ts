@@ -3,6 +3,7 @@ import {
   findUserKey,
   createKeyHasher,
   type KeyHasher,
+  REVISION_KEY_SIZE,
   TOMBSTONE_KEY_SIZE,
   writeRevisionKey,
 } from '@etcd-kloset/mvcc';
@@ -80,8 +81,9 @@ export async function* convertWatchEventsToRows(
 }
 
 function encodeRowKey(main: number, sub: number, isDelete: boolean): Uint8Array {
-  const key = Buffer.allocUnsafe(TOMBSTONE_KEY_SIZE);
-  return key.subarray(0, writeRevisionKey(key, 0, main, sub, isDelete));
+  const key = Buffer.allocUnsafe(isDelete ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE);
+  writeRevisionKey(key, 0, main, sub, isDelete);
+  return key;
 }
 
 /** A deletion event includes its revision, whereas the tombstone row holds only the user key. */

@@ -5,6 +5,7 @@ import { KlosetStoreError } from '../errors.ts';
 import { ByteReader } from '../format/byte-reader-writer.ts';
 import { changeLogObjectName, newTimestampedId, getSegmentId } from '../format/object-names.ts';
 import { parseJsonKeepingUnknownFields } from '../format/parse-json.ts';
+import { releaseBuffer } from '../format/compress.ts';
 import { encodeRowsPayload, type RawRows } from '../format/rows-payload.ts';
 import {
   verifyAndStripChecksumTrailer,
@@ -98,9 +99,10 @@ export async function writeSegment(
 
 export function encryptSegmentRows({ ring, id }: Cluster, rows: RawRows): Buffer {
   const { store, epoch } = ring;
-  return Buffer.concat(
-    encryptChunk(ring.dataPublicKey(epoch), { store, cluster: id, epoch }, 'rows', encodeRowsPayload(rows)),
-  );
+  const payload = encodeRowsPayload(rows);
+  const parts = encryptChunk(ring.dataPublicKey(epoch), { store, cluster: id, epoch }, 'rows', payload);
+  [payload.index, payload.values].forEach(releaseBuffer);
+  return Buffer.concat(parts);
 }
 
 /** @param chunk the result of {@link encryptSegmentRows} for these rows */

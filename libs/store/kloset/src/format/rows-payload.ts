@@ -32,6 +32,9 @@ export const ROW_TOMBSTONE = 1;
 export const ROW_RAW = 2;
 export const ROW_LEASE = 4;
 
+/** An upper bound for the twelve varints around the columns. */
+const INDEX_OVERHEAD_BYTES = 128;
+
 /** Rows in revision order, as in the bbolt file. `bytes` is the concatenated key and value of each row. */
 export interface RawRows {
   readonly bytes: Uint8Array;
@@ -51,7 +54,7 @@ interface ParsedRow {
   sub: number;
   flags: number;
   key: string;
-  keyBytes: Uint8Array;
+  keyStart: number;
   sinceCreate: number;
   version: number;
   lease: bigint;
@@ -75,7 +78,7 @@ export function encodeRowsPayload(
   const flagsWriter = new ByteWriter(parsedRows.length);
   const sharedPrefixLengths = new ByteWriter(parsedRows.length);
   const keySuffixLengths = new ByteWriter(parsedRows.length);
-  const keySuffixes = new ByteWriter(parsedRows.length * 32);
+  const keySuffixes = new ByteWriter(parsedRows.reduce((sum, { key }) => sum + key.length, 0));
   const mainRevisionDeltas = new ByteWriter(parsedRows.length * 3);
   const subRevisions = new ByteWriter(parsedRows.length);
   const createRevisionDeltas = new ByteWriter(parsedRows.length * 3);
@@ -88,11 +91,12 @@ export function encodeRowsPayload(
   let valuesWriteOffset = 0;
   for (const row of parsedRows) {
     flagsWriter.u8(row.flags);
-    const sharedLength = computeSharedPrefixLength(previousKey, row.keyBytes);
+    const key = rows.bytes.subarray(row.keyStart, row.keyStart + row.key.length);
+    const sharedLength = computeSharedPrefixLength(previousKey, key);
     sharedPrefixLengths.varint(sharedLength);
-    keySuffixLengths.varint(row.keyBytes.length - sharedLength);
-    keySuffixes.writeBytes(row.keyBytes.subarray(sharedLength));
-    previousKey = row.keyBytes;
+    keySuffixLengths.varint(key.length - sharedLength);
+    keySuffixes.writeBytes(key.subarray(sharedLength));
+    previousKey = key;
     mainRevisionDeltas.varint(row.main - lowestMainRevision);
     subRevisions.varint(row.sub);
     if (row.flags === 0 || row.flags === ROW_LEASE) {
@@ -106,10 +110,7 @@ export function encodeRowsPayload(
     valuesWriteOffset += valueSize;
   }
 
-  const indexWriter = new ByteWriter(parsedRows.length * 64)
-    .varint(parsedRows.length)
-    .varint(parsedRows.length === 0 ? 0 : lowestMainRevision);
-  for (const column of [
+  const columns = [
     flagsWriter,
     sharedPrefixLengths,
     keySuffixLengths,
@@ -120,9 +121,12 @@ export function encodeRowsPayload(
     keyVersionsWriter,
     leaseIds,
     valueLengths,
-  ]) {
-    indexWriter.writeLengthPrefixed(column.finish());
-  }
+  ].map((column) => column.finish());
+  // A writer that had to grow would hold the keys of a mass deletion several times.
+  const indexWriter = new ByteWriter(columns.reduce((sum, { length }) => sum + length, INDEX_OVERHEAD_BYTES))
+    .varint(parsedRows.length)
+    .varint(parsedRows.length === 0 ? 0 : lowestMainRevision);
+  for (const column of columns) indexWriter.writeLengthPrefixed(column);
   return { index: indexWriter.finish(), values: valuesSection };
 }
 
@@ -141,7 +145,7 @@ function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
       sub: readSubRevision(bytes, offset),
       flags: tombstones[i] ? ROW_TOMBSTONE : 0,
       key: '',
-      keyBytes: bytes.subarray(0, 0),
+      keyStart: 0,
       sinceCreate: 0,
       version: 0,
       lease: 0n,
@@ -153,7 +157,7 @@ function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
       canEncodeLosslesslyInColumns(row, keyValueFields)
     ) {
       row.key = buffer.toString('latin1', keyValueFields.keyStart, keyValueFields.keyEnd);
-      row.keyBytes = bytes.subarray(keyValueFields.keyStart, keyValueFields.keyEnd);
+      row.keyStart = keyValueFields.keyStart;
       row.sinceCreate = row.main - keyValueFields.createRevision;
       row.version = keyValueFields.version;
       row.lease = keyValueFields.lease;
