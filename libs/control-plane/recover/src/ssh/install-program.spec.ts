@@ -1,4 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -29,7 +30,11 @@ describe('copying the program to a host', () => {
       if (line.done === true) throw new Error('The shell has ended.');
       return line.value.slice(MARKER.length);
     };
-    const program = { digest: 'build', read: () => Promise.resolve(archive) };
+    const program = {
+      digest: 'build',
+      scriptDigest: hash('sha256', 'ab').slice(0, 16),
+      read: () => Promise.resolve(archive),
+    };
     return installProgram({ name: 'cp1', send, note: () => undefined }, program, root).finally(() =>
       shell.stdin.end(),
     );
@@ -38,6 +43,18 @@ describe('copying the program to a host', () => {
 
   it('leaves one complete copy if two operators copy it at once', async () => {
     expect(listFiles(await install(() => install()))).toEqual(FILES);
+  });
+
+  it.each([
+    ['uses the installed program if it is the same build', 'b', 'true', 'opt/etcd-kloset'],
+    ['does not use another build', 'c', 'true', 'var/lib/etcd-kloset/program/build'],
+    ['does not use a program whose Node fails', 'b', 'false', 'var/lib/etcd-kloset/program/build'],
+  ])('%s', async (_title, script, node, folder) => {
+    const lib = path.join(root, 'opt/etcd-kloset/lib');
+    mkdirSync(lib, { recursive: true });
+    for (const [name, text] of Object.entries({ 'chunk.js': 'a', 'etcd-kloset.js': script, node }))
+      writeFileSync(path.join(lib, name), text, { mode: 0o755 });
+    expect(await install()).toBe(path.join(root, folder));
   });
 
   it('replaces an incomplete copy, and removes other builds and abandoned drafts', async () => {

@@ -1,7 +1,13 @@
+import { rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
 import { formatBytes, formatShellCommand } from '@etcd-kloset/errors';
 import { RecoverError } from '../errors.ts';
-import { PROGRAM_BYTES, PROGRAM_FOLDERS, RESERVED_BYTES } from '../host-folders.ts';
+import {
+  INSTALLED_PROGRAM_FOLDERS,
+  PROGRAM_BYTES,
+  PROGRAM_FOLDERS,
+  RESERVED_BYTES,
+} from '../host-folders.ts';
 import { MARKER } from './message-frames.ts';
 import { type ProgramArchive } from './program-archive.ts';
 
@@ -28,6 +34,14 @@ export async function installProgram(
   program: ProgramArchive,
   hostRoot: string,
 ): Promise<string> {
+  for (const folder of Object.values(INSTALLED_PROGRAM_FOLDERS).map((each) =>
+    path.posix.join(hostRoot, each),
+  ))
+    if (
+      (await shell.send(buildScriptDigestScript(folder), 'Make sure that sh is installed.')) ===
+      program.scriptDigest
+    )
+      return folder;
   const neededBytes = PROGRAM_BYTES + RESERVED_BYTES;
   const folderProblems: string[] = [];
   for (const parent of PROGRAM_FOLDERS.map((folder) => path.posix.join(hostRoot, folder))) {
@@ -53,6 +67,22 @@ export async function installProgram(
       advice: `One of these folders needs ${formatBytes(neededBytes)} of free space on a writable file system without noexec. Do not delete etcd's data to make space.`,
     },
   );
+}
+
+/** Removes the copies that `installProgram` has made on this host. */
+export async function removeUploadedPrograms(hostRoot: string): Promise<void> {
+  for (const parent of PROGRAM_FOLDERS.map((folder) => path.join(hostRoot, folder))) {
+    await rm(path.join(parent, 'program'), { recursive: true, force: true });
+    // The folder stays if it has other files, such as the journal of a recovery.
+    await rmdir(parent).catch(() => undefined);
+  }
+}
+
+/** Returns a shell script that prints the digest of an installed program's scripts, if its Node and its native module work. */
+function buildScriptDigestScript(folder: string): string {
+  const enterFolder = formatShellCommand(['cd', `${folder}/lib`]);
+  const printDigest = `ls | grep '[.]js$' | LC_ALL=C sort | xargs cat | sha256sum | cut -c1-16`;
+  return `answer=$( (${enterFolder} && ./node -e 'require("@node-rs/crc32")' && ${printDigest}) </dev/null 2>/dev/null); echo "${MARKER}$answer"`;
 }
 
 /** Returns a shell script that prints `installed`, the free space in kB, or why the folder cannot be used. */

@@ -14,6 +14,8 @@ import { RecoverError } from '../errors.ts';
 export interface ProgramArchive {
   /** Identifies the content, so that a host gets each build only once. */
   readonly digest: string;
+  /** Identifies the scripts of the running program, which are the same on every platform. A host that has them needs no copy. */
+  readonly scriptDigest: string;
   /** The gzipped tar file. It is made when the first host needs it. */
   readonly read: () => Promise<Buffer>;
 }
@@ -49,7 +51,11 @@ async function readArchive(file: string): Promise<ProgramArchive> {
       advice: USE_RELEASE_ARCHIVE,
     });
   }
-  return { digest: computeDigest([bytes]), read: () => Promise.resolve(bytes) };
+  return {
+    digest: computeDigest([bytes]),
+    scriptDigest: await digestOwnScripts(),
+    read: () => Promise.resolve(bytes),
+  };
 }
 
 /**
@@ -70,7 +76,7 @@ export async function listOwnProgramFiles(): Promise<Map<string, string>> {
       },
     );
   }
-  const scripts = (await readdir(folder)).filter((name) => name.endsWith('.js')).sort();
+  const scripts = await listOwnScripts();
   const localPathByLibName = new Map(scripts.map((name) => [name, path.join(folder, name)])).set(
     'node',
     findPortableNode(folder),
@@ -97,15 +103,25 @@ function findPortableNode(programFolder: string): string {
   return candidates.find((file) => existsSync(file)) ?? process.execPath;
 }
 
+async function listOwnScripts(): Promise<string[]> {
+  return (await readdir(import.meta.dirname)).filter((name) => name.endsWith('.js')).sort();
+}
+
+async function digestOwnScripts(): Promise<string> {
+  const names = await listOwnScripts();
+  return computeDigest(
+    await Promise.all(names.map((name) => readFile(path.join(import.meta.dirname, name)))),
+  );
+}
+
 async function prepareRunningProgramArchive(): Promise<ProgramArchive> {
   const localPathByLibName = await listOwnProgramFiles();
-  const scriptContentPromises = [...localPathByLibName]
-    .filter(([name]) => name.endsWith('.js'))
-    .map(([, file]) => readFile(file));
+  const scriptDigest = await digestOwnScripts();
   const { size: nodeBytes } = await stat(localPathByLibName.get('node')!);
   let archivePromise: Promise<Buffer> | undefined;
   return {
-    digest: computeDigest([String(nodeBytes), ...(await Promise.all(scriptContentPromises))]),
+    digest: computeDigest([String(nodeBytes), scriptDigest]),
+    scriptDigest,
     read: () => (archivePromise ??= packProgramArchive(localPathByLibName)),
   };
 }
