@@ -1,13 +1,13 @@
 #!/bin/bash
 # Builds the read-only layers that test hosts boot from. Each layer is built once and kept in the cache.
 #
-#   layers.sh build CACHE ETCD_BIN CONTAINERD_BIN [KUBERNETES]
+#   layers.sh build CACHE ETCD_BIN CONTAINERD_BIN [KUBERNETES [KUBERNETES_BIN]]
 #                                                    prints the layers, topmost first, as an overlayfs `lowerdir`
 #   layers.sh image NAME TREE ARCHIVE [ENTRYPOINT]   packs a folder as an OCI archive; ENTRYPOINT is '"a","b"'
 #                                                    IMAGE_CONFIG may hold the whole `config` object as JSON
 #
-# The layers are a Debian tree, the containerd in CONTAINERD_BIN, the Kubernetes programs and images (from conda-forge), and
-# an etcd image made from the programs in ETCD_BIN. No public container registry is needed.
+# The layers are a Debian tree, the containerd in CONTAINERD_BIN, the Kubernetes programs and images (from conda-forge or
+# KUBERNETES_BIN), and an etcd image made from the programs in ETCD_BIN. No public container registry is needed.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 # Raise this number when the content of a layer changes, so that cached layers are rebuilt.
@@ -72,11 +72,12 @@ empty_tree() { rm -rf "$TREE"; mkdir -p "$TREE"/{etc,tmp}; chmod 1777 "$TREE/tmp
 build_kubernetes() {
   local conda=$CACHE/conda new=$KIT.new version name short each entry
   rm -rf "$conda" "$new"; mkdir -p "$new/opt/images"
-  micromamba create -q -y -p "$conda" --override-channels -c conda-forge \
+  local bin=${1:-$conda/bin}
+  [ -d "$bin" ] || micromamba create -q -y -p "$conda" --override-channels -c conda-forge \
     "kubernetes-server=$KUBERNETES" "kubernetes-node=$KUBERNETES" "kubernetes-client=$KUBERNETES" >&2
-  for each in kubeadm kubelet kubectl; do install -D "$conda/bin/$each" "$new/usr/bin/$each"; done
-  version=$("$conda/bin/kubeadm" version -o short | grep -o '^v[0-9.]*'); echo "$version" >"$new/opt/images/version"
-  for name in $("$conda/bin/kubeadm" config images list --kubernetes-version "$version") localhost/busybox:1; do
+  for each in kubeadm kubelet kubectl; do install -D "$bin/$each" "$new/usr/bin/$each"; done
+  version=$("$bin/kubeadm" version -o short | grep -o '^v[0-9.]*'); echo "$version" >"$new/opt/images/version"
+  for name in $("$bin/kubeadm" config images list --kubernetes-version "$version") localhost/busybox:1; do
     short=${name##*/}; short=${short%:*}; entry=; empty_tree
     case $short in
       coredns) continue ;;
@@ -86,7 +87,7 @@ build_kubernetes() {
       kube-proxy) add_program "$TREE" "$DEBIAN/usr/sbin/xtables-nft-multi" /usr/sbin/xtables-nft-multi
         for each in ip{,6}tables{,-save,-restore}; do ln -s xtables-nft-multi "$TREE/usr/sbin/$each"; done
         (cd "$DEBIAN" && cp -a --parents usr/lib/*/xtables lib/*/libm.so.6 "$TREE") ;&
-      *) add_program "$TREE" "$conda/bin/$short" "/usr/local/bin/$short" ;;
+      *) add_program "$TREE" "$bin/$short" "/usr/local/bin/$short" ;;
     esac
     image "$name" "$TREE" "$new/opt/images/$short.tar" "$entry"
   done
@@ -151,7 +152,7 @@ build() {
   RUNTIME=$CACHE/containerd-$("$3/containerd" --version | grep -oE '[0-9]+(\.[0-9]+){2}' | head -n 1)
   mkdir -p "$CACHE"; exec 9>"$CACHE/lock"; flock 9
   [ -d "$DEBIAN" ] || { say "building the Debian tree (once, a few minutes)"; build_debian; }
-  [ -d "$KIT" ] || { say "building the Kubernetes $KUBERNETES images (once, a few minutes)"; build_kubernetes; }
+  [ -d "$KIT" ] || { say "building the Kubernetes $KUBERNETES images (once, a few minutes)"; build_kubernetes "${5:-}"; }
   [ -d "$RUNTIME" ] || build_runtime "$3"
   [ -d "$ETCD" ] || build_etcd "$2" "$version"
   echo "$ETCD:$KIT:$RUNTIME:$DEBIAN"

@@ -142,6 +142,9 @@ export class Hosts {
   }
 }
 
+/** This version is built with Go. The others come from conda-forge. */
+export const NEWEST_KUBERNETES = '1.37';
+
 /**
  * @param kubernetes a minor version. Default: that of `hosts/layers.sh`.
  * @returns the folders of the layers, separated by colons: etcd's image, Kubernetes, containerd and Debian
@@ -155,6 +158,9 @@ export async function buildLayers(etcd: EtcdVersion, kubernetes = ''): Promise<s
     programs,
     path.dirname((await provideTool('containerd')).programs['containerd']!),
     kubernetes,
+    kubernetes === NEWEST_KUBERNETES
+      ? path.dirname((await provideTool(`kubernetes-${NEWEST_KUBERNETES}`)).programs['kubeadm']!)
+      : '',
   ]);
   return stdout.trim();
 }

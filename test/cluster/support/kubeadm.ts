@@ -1,5 +1,8 @@
 import { type Host } from './hosts.ts';
 
+/** Since Kubernetes 1.35, cgroup v1 fails this check. */
+const ALLOW_CGROUP_V1 = '--ignore-preflight-errors=SystemVerification';
+
 /** Installs Kubernetes on blank hosts as an operator would: `kubeadm init` on the first one, `kubeadm join` on the others. */
 export async function installKubernetes(
   desk: Host,
@@ -13,15 +16,26 @@ export async function installKubernetes(
   await first.writeFile('/root/cluster.yaml', formatConfiguration(desk.address, version!, etcdVersion!));
   const key = await first.sh('kubeadm certs certificate-key');
   await first.sh(
-    `kubeadm init --config cluster.yaml; kubeadm init phase upload-certs --upload-certs --certificate-key ${key}`,
+    `kubeadm init --config cluster.yaml ${ALLOW_CGROUP_V1}; kubeadm init phase upload-certs --upload-certs --certificate-key ${key}`,
   );
   await desk.writeFile('/etc/kubernetes/admin.conf', await first.sh('cat /etc/kubernetes/admin.conf'));
-  const join = await first.sh('kubeadm token create --print-join-command');
+  const join = await readJoinCommand(first);
   for (const host of others) await host.sh(`${join} --control-plane --certificate-key ${key}`);
   for (const host of workers) await host.sh(join);
   if (workers.length === 0) await desk.sh('kubectl taint nodes --all node-role.kubernetes.io/control-plane-');
   await desk.sh('kubectl wait --for=condition=Ready nodes --all --timeout=10m');
   await desk.sh('kubectl -n kube-system rollout status daemonset/kube-proxy --timeout=10m');
+}
+
+async function readJoinCommand(member: Host): Promise<string> {
+  return `${await member.sh('kubeadm token create --print-join-command')} ${ALLOW_CGROUP_V1}`;
+}
+
+/** Adds a blank host to the control plane of which `member` is a part. */
+export async function joinControlPlane(member: Host, host: Host): Promise<void> {
+  const key = await member.sh('kubeadm certs certificate-key');
+  await member.sh(`kubeadm init phase upload-certs --upload-certs --certificate-key ${key}`);
+  await host.sh(`${await readJoinCommand(member)} --control-plane --certificate-key ${key}`);
 }
 
 /** Only the timeouts of kubeadm and etcd are raised, for a machine that has other work too. */
@@ -45,6 +59,7 @@ apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
 oomScoreAdj: 0
 failSwapOn: false
+failCgroupV1: false
 imageGCHighThresholdPercent: 100
 evictionHard: {nodefs.available: 0%, nodefs.inodesFree: 0%, imagefs.available: 0%}
 ---

@@ -110,6 +110,7 @@ exit 127
 async function createGoRecipe({
   folder: goModuleFolder,
   packages: goPackageByProgram,
+  linkerFlags = [],
 }: Source<'go'>): Promise<Recipe> {
   return {
     needs: 'go',
@@ -121,7 +122,12 @@ async function createGoRecipe({
       for (const [name, goPackage] of Object.entries(goPackageByProgram)) {
         const binaryPath = path.join(folder, 'bin', name);
         // Disabling inlining saves a quarter of the compile time, and tests do not need the speed.
-        const flags = ['-trimpath', '-buildvcs=false', '-gcflags=all=-l', '-ldflags=-s -w'];
+        const flags = [
+          '-trimpath',
+          '-buildvcs=false',
+          '-gcflags=all=-l',
+          ['-ldflags=-s -w', ...linkerFlags].join(' '),
+        ];
         await run('go', ['build', ...flags, '-o', binaryPath, goPackage], {
           cwd: goModuleFolder,
           env: { ...process.env, CGO_ENABLED: '0' },

@@ -1,4 +1,14 @@
 import path from 'node:path';
+
+const KUBERNETES_PROGRAMS = [
+  'kubeadm',
+  'kubelet',
+  'kubectl',
+  'kube-apiserver',
+  'kube-controller-manager',
+  'kube-scheduler',
+  'kube-proxy',
+];
 import {
   type DownloadSource,
   ETCD_3_5_RELEASE,
@@ -25,7 +35,12 @@ export type ToolSource =
   /** A package from conda-forge, with its version. It is used only if `micromamba` is on PATH. */
   | { readonly kind: 'conda'; readonly package: string }
   /** `packages` maps each program to the Go package it is built from, pinned by the module in `folder`. */
-  | { readonly kind: 'go'; readonly folder: string; readonly packages: Readonly<Record<string, string>> }
+  | {
+      readonly kind: 'go';
+      readonly folder: string;
+      readonly packages: Readonly<Record<string, string>>;
+      readonly linkerFlags?: readonly string[];
+    }
   /** `modules` maps each program to its Python module. `requirements` pins all packages by hash. */
   | {
       readonly kind: 'pip';
@@ -306,6 +321,23 @@ export const TOOLS = {
           'containerd-shim-runc-v2': 'github.com/containerd/containerd/v2/cmd/containerd-shim-runc-v2',
           ctr: 'github.com/containerd/containerd/v2/cmd/ctr',
         },
+      },
+    ],
+    howToGetIt: 'Install Go.',
+  },
+  // The newest Kubernetes of the test hosts, which conda-forge lacks. kubeadm needs to know its own version.
+  'kubernetes-1.37': {
+    programs: KUBERNETES_PROGRAMS,
+    sources: [
+      {
+        kind: 'go',
+        folder: getVersionPinFolder('kubernetes'),
+        packages: Object.fromEntries(
+          KUBERNETES_PROGRAMS.map((name) => [name, `k8s.io/kubernetes/cmd/${name}`]),
+        ),
+        linkerFlags: ['gitVersion=v1.37.3', 'gitMajor=1', 'gitMinor=37'].map(
+          (each) => `-X k8s.io/component-base/version.${each}`,
+        ),
       },
     ],
     howToGetIt: 'Install Go.',
