@@ -100,6 +100,22 @@ groups:
           description: *details
           runbook: docs/runbook.md#klosetbackupsblocked
 
+      - alert: KlosetMemberDown
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="etcd.member-down"})
+        labels: *severity
+        annotations:
+          summary: 'An etcd member of {{ $labels.cluster }} does not answer'
+          description: *details
+          runbook: docs/runbook.md#klosetmemberdown
+
+      - alert: KlosetHostsChanged
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code=~"host.not-installed|host.departed"})
+        labels: *severity
+        annotations:
+          summary: "The installed hosts of {{ $labels.cluster }} differ from etcd's members"
+          description: *details
+          runbook: docs/runbook.md#klosethostschanged
+
       - alert: KlosetBackupsUnproven
         expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="backup.unverified"})
         labels: *severity

@@ -9,6 +9,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import { hostname } from 'node:os';
 import path from 'node:path';
 import { findCommands } from '@etcd-kloset/cli/testing';
 import { buildS3Policy } from '@etcd-kloset/storage/s3-access';
@@ -29,6 +30,7 @@ import { eventually } from '../e2e/support/eventually.ts';
 import { installFakeSsh } from '../e2e/support/hosts/fake-ssh.ts';
 import { installFakeSystemd } from '../e2e/support/hosts/fake-systemd.ts';
 import { SimulatedHost } from '../e2e/support/hosts/simulated-host.ts';
+import { startSingleHost } from '../e2e/support/hosts/single-host.ts';
 import { WebhookReceiver } from '../e2e/support/services/webhook-receiver.ts';
 import { expectTranscript } from '../e2e/support/transcript.ts';
 
@@ -191,8 +193,6 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       path.join(hosts[2].root, 'etc/etcd-kloset/backup.env'),
       `${ownLines}ETCD_KLOSET_STORE=${store}\n`,
     );
-    // The other hosts must stand by even if the first follower starts slowly.
-    writeFileSync(path.join(hosts[0].root, 'run/etcd-follow.service.before'), 'rm "run/$1.before"; sleep 8');
     const { code, stdout, stderr } = await setup(
       ...[
         '--store',
@@ -212,11 +212,9 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       stderr: expect.stringMatching(/cp3 .*adopt its installation/) as string,
     });
     expect(await countSnapshots()).toBe(1);
-    expect(hosts.map((host) => readFile(host, 'run/etcd-follow.service.log').split('\n')[0])).toEqual([
-      'cp1 runs continuous backup',
-      'standing by for cp1',
-      'standing by for cp1',
-    ]);
+    const roles = hosts.map((host) => readFile(host, 'run/etcd-follow.service.log').split('\n')[0]!).sort();
+    expect(roles.join('\n')).toMatch(/^(cp\d) is the active host.*\nstanding by for \1\nstanding by for \1$/);
+    expect(globSync('cp*/var/lib/etcd-kloset/program', { cwd: folder })).toEqual([]);
     expect(['/slack', '/ping/log', '/ping'].map((route) => listBodies(route).length)).toEqual([3, 3, 1]);
     expect(readFile(hosts[2], 'etc/etcd-kloset/backup.env')).toContain(ownLines);
     const sheet = readFileSync(path.join(folder, 'recovery-sheet-prod.txt'), 'utf8');
@@ -346,6 +344,70 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     });
   });
 
+  describe('with a join file', () => {
+    const join = (file: string): Promise<CommandResult> =>
+      runCommand(
+        ['setup', '--join', path.join(folder, file), '--host-root', hosts[2].root],
+        hosts[2].environment,
+        hosts[2].root,
+      );
+    const removeFromHost = (): Promise<CommandResult> =>
+      runCommand(['setup', '--ssh', 'cp3', '--host-root', '.', '--remove', '--yes'], ssh, folder);
+    const joinWithChange = (change: (text: string) => string): Promise<CommandResult> => {
+      writeFileSync(`${folder}/changed.json`, change(readFileSync(`${folder}/join.json`, 'utf8')), {
+        mode: 0o600,
+      });
+      return join('changed.json');
+    };
+    const withOutage = async (): Promise<(text: string) => string> => {
+      const [closedPort] = await reserveFreePorts(1);
+      return (text) => text.replace(/(endpoint=[^&]*?(?::|%3A))\d+/, `$1${closedPort!}`);
+    };
+
+    it('writes a private file, and replaces no other', async () => {
+      expect(await setup('--write-join-file', 'identity.txt')).toMatchObject({ code: 2 });
+      expect(await setup('--write-join-file', 'join.json')).toMatchObject({ code: 0 });
+      expect(statSync(`${folder}/join.json`).mode & 0o777).toBe(0o600);
+      expect(await removeFromHost()).toMatchObject({ code: 0 });
+    });
+
+    it.each<[string, (text: string) => string, RegExp]>([
+      ['is truncated', (text) => text.slice(0, 200), /not a complete join file/],
+      ['names a path', (text) => text.replace('"aws"', '"store-/../../aws"'), /not a complete join file/],
+      ['has revoked credentials', (text) => text.replace('appenders', 'revoked'), /No host was changed/],
+    ])('installs nothing if the file %s', async (_fault, change, message) => {
+      const { code, stderr } = await joinWithChange(change);
+      expect([code === 0, stderr]).toEqual([false, expect.stringMatching(message)]);
+      expect(globSync('cp3/etc/etcd-kloset', { cwd: folder })).toEqual([]);
+    });
+
+    it('refuses a host of another etcd cluster', async () => {
+      const other = await startSingleHost(path.join(folder, 'other'), tools);
+      const words = ['setup', '--join', `${folder}/join.json`, '--host-root', other.host.root];
+      const { code, stderr } = await runCommand(words, other.host.environment).finally(other.stop);
+      expect([code, stderr]).toEqual([1, expect.stringContaining('belongs to another etcd cluster')]);
+    });
+
+    it('installs a new host during an outage of the store, and fails', async () => {
+      const { code, stdout } = await joinWithChange(await withOutage());
+      expect([code, stdout]).toEqual([1, expect.stringMatching(/FAILED +store[^]*The units are installed/)]);
+    });
+
+    it("installs the same units with the host's own member, also from a file that Windows has saved", async () => {
+      expect(await joinWithChange((text) => `\ufeff${text.replaceAll('\n', '\r\n')}`)).toMatchObject({
+        code: 0,
+      });
+      const { code, stdout } = await join('join.json');
+      expect(code).toBe(0);
+      expectTranscript('docs/hosts.md', 'join', stdout, { [hostname()]: 'cp4' });
+      expect(readFile(hosts[2], 'etc/etcd-kloset/backup.env')).toContain(hosts[2].endpoint);
+      expect(new Set(hosts.map((host) => readFile(host, 'etc/systemd/system/etcd-backup.timer'))).size).toBe(
+        1,
+      );
+      expect(await runJson(['backup'], onHost(hosts[2]))).toMatchObject({ proof: 'proven' });
+    });
+  });
+
   it('continues on another host after one is lost', async () => {
     process.kill(Number(readFile(hosts[0], 'run/etcd-follow.service.pid')), 'SIGKILL');
     await hosts[0].switchOff();
@@ -369,18 +431,18 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       const { stdout, stderr } = await runCommand(words, onHost(hosts[2]));
       return stdout.startsWith('after the loss') ? undefined : stderr;
     }).finally(() => follower.process.kill());
-    expect((await follower.result).stderr).toMatch(/cp2 runs continuous backup\nresuming/);
+    expect((await follower.result).stderr).toMatch(/cp2 is the active host.*\nresuming/);
     expect(await runJson(['backup'], onHost(hosts[2]))).toMatchObject({ cluster: 'prod', proof: 'proven' });
   });
 
   it('sends one notification from all hosts when the backups have stopped, and fails the check', async () => {
-    const before = listBodies('/slack').length;
+    const [before, failedPings] = [listBodies('/slack').length, listBodies('/ping/fail').length];
     for (const host of hosts.slice(1)) {
       const environment = { ...onHost(host), STATE_DIRECTORY: host.root, ETCD_KLOSET_MAX_AGE: '1ms' };
       expect(await runCommand(['run-unit', 'status'], environment)).toMatchObject({ code: 0 });
     }
     expect(listBodies('/slack').slice(before)).toEqual([expect.stringContaining('RPO missed')]);
-    expect(listBodies('/ping/fail')).toHaveLength(2);
+    expect(listBodies('/ping/fail')).toHaveLength(failedPings + 2);
     expect(await setup('--check')).toMatchObject({
       code: 1,
       stdout: expect.stringMatching(/FAILED +hosts +cp1[^]*cp2: etcd-follow.service is not active/) as string,
@@ -390,9 +452,12 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
   it('removes the installation and keeps the store, which survives the deletion of every object', async () => {
     expect(await setup('--remove', '--yes')).toMatchObject({ code: 0 });
     expect(
-      globSync('cp*/{etc/etcd-kloset,etc/systemd/system/etcd-*,opt/etcd-kloset,run/*.enabled}', {
-        cwd: folder,
-      }),
+      globSync(
+        'cp*/{etc/etcd-kloset,etc/systemd/system/etcd-*,opt/etcd-kloset,var/lib/etcd-kloset,run/*.enabled}',
+        {
+          cwd: folder,
+        },
+      ),
     ).toEqual([]);
 
     const listing = await minio.request('GET', '/locked?list-type=2&prefix=prod/');

@@ -74,12 +74,12 @@ await describeWith(
         'backup.too-old',
         (isBroken: boolean) => minio.addUser(USER, isBroken ? READ_ONLY : undefined),
       ],
-    ])('report "%s" once if it rejects writes', async (title, codeOnHost, codeElsewhere, setBroken) => {
+    ])('each report "%s" if it rejects writes', async (title, codeOnHost, codeElsewhere, setBroken) => {
       const firstHost = units.names[0]!;
       await setBroken(true);
       units.setOnAll(LATE);
       expect([await units.monitor(units.names.toReversed()), units.lastPing]).toEqual([
-        [`[CRITICAL] ${title}`],
+        units.names.map(() => `[CRITICAL] ${title}`),
         'fail',
       ]);
       expect(await listCauses(units.run(firstHost, ['status', '--json']))).toEqual([codeOnHost]);
@@ -88,7 +88,10 @@ await describeWith(
       // The incident stays open until the backups have caught up.
       expect([await units.monitor(units.names.toReversed()), units.lastPing]).toEqual([[], 'fail']);
       units.setOnAll({});
-      expect([await units.monitor(), units.lastPing]).toEqual([[`[RESOLVED] ${title}`], 'success']);
+      expect([await units.monitor(), units.lastPing]).toEqual([
+        units.names.map(() => `[RESOLVED] ${title}`),
+        'success',
+      ]);
     });
 
     it('leave a failed backup to the status unit while the store is unavailable too', async () => {
@@ -110,7 +113,7 @@ await describeWith(
     it('report an etcd that has stopped, and the backup that then fails, as one incident', async () => {
       await Promise.all(site.etcd.members.map((member) => member.stop()));
       expect(await units.monitor()).toEqual([]);
-      expect(await units.run(units.names[0]!, ['run-unit', 'backup'])).toMatchObject({ code: 1 });
+      expect(await units.runDueBackup(units.names[0]!)).toMatchObject({ code: 1 });
       await site.jump(3.5 * MINUTE_MS);
       expect(await units.monitor()).toEqual(['[CRITICAL] Next backup would fail']);
       expect(await listCauses(site.startCommand(['status', '--json']).result)).toEqual(['backup.blocked']);

@@ -1,25 +1,19 @@
 /*
- * The follow units of the three hosts. Their timers cannot run on a clock that jumps, so the benchmark calls the steps
- * that reach the store: the follower's writer, its checks of the clock and the key, and the polls of the standby hosts.
+ * The follower of the active host. Its timers cannot run on a clock that jumps, so the benchmark calls the steps that reach
+ * the store: its writer, and its checks of the clock and the key.
  */
-/* eslint-disable @nx/enforce-module-boundaries -- The polls are internal functions of the CLI. */
 import { randomBytes } from 'node:crypto';
 import { convertWatchEventsToRows, PendingSegment } from '@etcd-kloset/change-log';
 import { type EtcdClient as WatchClient } from '@etcd-kloset/etcd';
 import {
   findEndCheckpoint,
-  openStore,
   recheckEpochBeforeCommit,
   SegmentWriter,
   type SnapshotSummary,
   STORE_FILE,
 } from '@etcd-kloset/kloset';
 import { type EtcdClient } from '@etcd-kloset/testing';
-import {
-  createReplacementProbe,
-  readLiveFollowerDueTime,
-} from '../../../libs/control-plane/setup/src/unit-tasks/standby.ts';
-import { HOSTS, type Installation, MINUTE_MS } from './installation.ts';
+import { type Installation, MINUTE_MS } from './installation.ts';
 
 export const KEY_COUNT = 200;
 /** The deadline that a follower records at the default interval. */
@@ -36,8 +30,6 @@ export class Followers {
   readonly #etcd: EtcdClient;
   readonly #watch: ReturnType<typeof convertWatchEventsToRows>;
   readonly #writer = new SegmentWriter({ rollsUp: false, warn: console.warn });
-  readonly #isReplaced = createReplacementProbe(HOSTS[0]);
-  #standbyWakesAtMs = 0;
 
   constructor(installation: Installation, etcd: EtcdClient, watchClient: WatchClient, base: SnapshotSummary) {
     this.#installation = installation;
@@ -95,16 +87,6 @@ export class Followers {
         });
       await this.closeSegment((content) => this.#writer.put(writer, content, new Date()));
       await this.#writer.waitForBackgroundUploads();
-      await openStore(bucket);
-      await this.#isReplaced(writer);
-    });
-    // A standby host that wakes before the next segment finds this one.
-    if (this.#standbyWakesAtMs >= Date.now() + MINUTE_MS) return;
-    await meter.charge('standby', async () => {
-      for (const _host of HOSTS.slice(1)) {
-        await openStore(bucket);
-        this.#standbyWakesAtMs = (await readLiveFollowerDueTime(writer))!;
-      }
     });
   }
 }

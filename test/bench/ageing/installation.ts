@@ -21,6 +21,8 @@ import {
 } from '@etcd-kloset/kloset';
 import { createMemoryStorage, type MemoryStorage, newStore } from '@etcd-kloset/kloset/testing';
 import { runCommandLine } from '../../../apps/cli/src/run.ts';
+import { HostRounds } from '../../../libs/control-plane/setup/src/unit-tasks/host-rounds.ts';
+import { UNIT_TASKS } from '../../../libs/control-plane/setup/src/unit-tasks/run-unit.ts';
 import { STORAGE_BACKENDS } from '../../../libs/store/storage/src/backends.ts';
 import { Meter } from './meter.ts';
 
@@ -72,6 +74,17 @@ export class Installation {
     };
     const open = (url: string) => Promise.resolve({ ...this.bucket, url, lifecycle: { readRules } });
     Object.assign(STORAGE_BACKENDS.s3, { open });
+    // The service's timers cannot run on this clock, so each start of its unit has one round of the same service.
+    const roundsByHost = new Map<string, HostRounds>();
+    (UNIT_TASKS as Map<string, NonNullable<ReturnType<typeof UNIT_TASKS.get>>>).set(
+      'follow',
+      async (context) => {
+        const rounds = roundsByHost.get(context.settings.name) ?? new HostRounds(context);
+        roundsByHost.set(context.settings.name, rounds);
+        const { role, hasSucceeded } = await rounds.run({ canFollow: true });
+        return hasSucceeded && (role === 'active') === (context.settings.name === HOSTS[0]);
+      },
+    );
     this.#variables = {
       HOME: folder,
       ETCD_KLOSET_STORE: `s3://bucket?endpoint=http://127.0.0.1:1&region=none&lock=compliance:${LOCK_DAYS}d`,
@@ -152,10 +165,15 @@ export class Installation {
   }
 
   /** As under systemd, each unit of each host has its own state and cache. */
-  runUnit(host: string, unit: 'backup' | 'status' | 'maintenance'): Promise<string> {
+  runUnit(host: string, unit: 'backup' | 'follow' | 'maintenance'): Promise<string> {
     const stateFolder = this.#locate(`${host}/${unit}`);
     mkdirSync(stateFolder, { recursive: true });
-    return this.meter.charge(unit === 'maintenance' ? 'lock extension' : unit, () =>
+    const accounts = {
+      backup: 'backup',
+      follow: host === HOSTS[0] ? 'status' : 'standby',
+      maintenance: 'lock extension',
+    };
+    return this.meter.charge(accounts[unit], () =>
       this.runOnHost(host, ['run-unit', unit], {
         STATE_DIRECTORY: stateFolder,
         ETCD_KLOSET_CACHE_DIR: path.join(stateFolder, 'cache'),

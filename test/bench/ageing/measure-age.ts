@@ -38,8 +38,10 @@ export interface AgeingResult {
 
 /** Prune has deleted the segments, and the hourly snapshots, of the days before these. */
 const KEPT_DAYS = { segments: 34, snapshots: 43 };
-/** Each host lists everything after the daily maintenance, and once more when that listing has become too old. */
+/** The active host lists everything during the daily maintenance and after it. A standby host does so once. */
 const FULL_ROUNDS_PER_DAY = 2;
+/** The standby hosts monitor this often. */
+const STANDBY_MINUTES = 10;
 
 /** This replaces the process's clock, so it can be called only once. */
 export async function measureAge(options: AgeingOptions): Promise<AgeingResult> {
@@ -111,22 +113,23 @@ function spreadRenewals({ bucket }: Installation): void {
     version.lockedUntil = new Date(dueMs + (index % 8) * DAY_MS);
 }
 
-/** @param monitor runs when the status timer fires. Without it, only the first host's backup timer fires */
+/** @param monitor has the round of one host. Without it, only the active host's backups run */
 async function runMinutes(
   installation: Installation,
   followers: Followers,
   fromMs: number,
   count: number,
-  monitor?: (host: string, minute: number) => Promise<unknown>,
+  monitor?: (host: string) => Promise<unknown>,
 ): Promise<void> {
   for (let minuteMs = fromMs; minuteMs < fromMs + count * MINUTE_MS; minuteMs += MINUTE_MS) {
     const minute = new Date(minuteMs).getUTCMinutes();
     installation.advanceTo(minuteMs + 10_000);
     if (minute === 0 && minuteMs > installation.startMs) await followers.compact();
-    if (minute === 0 || (monitor !== undefined && (minute === 10 || minute === 20)))
-      await installation.runUnit(HOSTS[minute / 10]!, 'backup');
+    if (minute === 0) await installation.runUnit(HOSTS[0], 'backup');
+    if (minute === 10 && monitor !== undefined)
+      for (const host of HOSTS) await installation.runUnit(host, 'backup');
     installation.advanceTo(minuteMs + 30_000);
-    await monitor?.(HOSTS[minute % HOSTS.length]!, minute);
+    for (const host of HOSTS) await monitor?.(host);
     installation.advanceTo(minuteMs + 50_000);
     await followers.runMinute();
   }
@@ -143,7 +146,7 @@ async function measureDay(
     await runMinutes(installation, followers, timeMs, count, monitor);
     timeMs += count * MINUTE_MS;
   };
-  const runStatusUnit = (host: string): Promise<string> => installation.runUnit(host, 'status');
+  const runRound = (host: string): Promise<string> => installation.runUnit(host, 'follow');
   const units: AgeingResult['units'] = {};
   const record = (unit: string, { requests, bytes }: Usage, timesPerDay: number): void => {
     const factor = 30 * timesPerDay;
@@ -158,27 +161,28 @@ async function measureDay(
   };
 
   // The first rounds fill the hosts' caches.
-  await run(157);
+  await run(160 - STANDBY_MINUTES);
   // Once a day, the backup unit of each host reads the policy.
   meter.usageByUnit.clear();
   for (const host of HOSTS.slice(1)) await installation.runUnit(host, 'backup');
   record('backup, policy', meter.usageByUnit.get('backup')!, HOSTS.length / 2);
-  await run(HOSTS.length, runStatusUnit);
+  await run(STANDBY_MINUTES, runRound);
   meter.usageByUnit.clear();
   const versionsBefore = listVersions(installation, 0);
   await installation.runUnit(HOSTS[0], 'maintenance');
   const deleted = versionsBefore.filter((name) => !installation.bucket.history.has(name));
   log(`deleted: ${formatCounts(deleted)}`);
-  await run(HOSTS.length, runStatusUnit);
+  await run(1, runRound);
   for (const [unit, usage] of meter.usageByUnit) if (DAILY_TASKS.includes(unit)) record(unit, usage, 1);
   record('status, full rounds', meter.usageByUnit.get('status')!, FULL_ROUNDS_PER_DAY);
+  record('standby, full rounds', meter.usageByUnit.get('standby')!, 1);
   // Each of the other hosts finds nothing due, except that it reads all locks itself once a week.
   const lockExtension = meter.usageByUnit.get(DAILY_TASKS[0]!)!;
   const reads = lockExtension.requests.filter((request) => !/^(lock |list-versions .*[^/]$)/.test(request));
   record('locks, other hosts', { ...lockExtension, requests: reads }, 2 / 7);
 
   meter.usageByUnit.clear();
-  await run(minutes, runStatusUnit);
+  await run(minutes, runRound);
   for (const [unit, usage] of meter.usageByUnit) record(unit, usage, 1440 / minutes);
   const versions = listVersions(installation, 0);
   log(`versions: ${formatCounts(versions)}`);

@@ -60,7 +60,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the un
   it('report a backup that fails on every host as one incident', async () => {
     for (const host of units.names)
       expect(
-        await units.run(host, ['run-unit', 'backup'], {
+        await units.runDueBackup(host, {
           ETCD_KLOSET_ENDPOINTS: site.etcd.endpoints[0]!.replace(/^(http:\/\/)?/, 'https://'),
           ETCD_KLOSET_CACERT: path.join(site.folder, 'missing'),
         }),
@@ -95,14 +95,17 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the un
     await expectAgreement(undefined);
   });
 
-  it('report an outage of the store from the first host whose member answers', async () => {
+  it('report an outage of the store from each host that has it', async () => {
     await site.end('api');
     await site.etcd.members.find(({ name }) => name === units.names[0])!.stop();
     const { folder } = site.store;
     renameSync(folder, `${folder}-moved`);
-    expect(await units.monitor([units.names[2]!])).toEqual([]);
+    expect(await units.monitor([units.names[2]!])).toEqual(['[CRITICAL] Store unavailable']);
     expect(await units.monitor([units.names[1]!])).toEqual(['[CRITICAL] Store unavailable']);
     renameSync(`${folder}-moved`, folder);
-    expect(await units.monitor(units.names.slice(1))).toEqual(['[RESOLVED] Store unavailable']);
+    expect(await units.monitor(units.names.slice(1))).toEqual([
+      '[RESOLVED] Store unavailable',
+      '[RESOLVED] Store unavailable',
+    ]);
   });
 });

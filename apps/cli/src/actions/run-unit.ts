@@ -19,6 +19,7 @@ import { delayOptimizingCompiler } from '../gc-tuning.ts';
 import { type Options, type OptionValues } from '../options/option.ts';
 import { resolveKeyCommandAndRoles } from '../options/resolve-keys.ts';
 import { type ResolvedOptions, resolveOptions } from '../options/resolve-options.ts';
+import { keyOptions } from '../options/shared-options.ts';
 import { requireClusterName } from '../store/cluster-name.ts';
 import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
 import { parseRetentionRules } from '../store/retention-rules.ts';
@@ -30,6 +31,10 @@ import { createStageTimer, reportBackupResult } from './backup-result.ts';
 import { takeSnapshot } from './backup.ts';
 
 type UnitInvocation = Invocation<typeof runUnitOptions>;
+
+/** The standby hosts judge the active one by its segments, so it must store them even while etcd is idle. */
+const MAX_HEARTBEAT_MS = 60_000;
+const KEY_RENEWAL_MS = 3 * 60_000;
 
 export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
   const { options, environment, report, signal } = invocation;
@@ -43,6 +48,7 @@ export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
     throw new UsageError('STATE_DIRECTORY is not set.', 'Start the systemd unit instead of this command.');
   const withUnitStore: UnitContext['withStore'] = (access, work) =>
     withStore(applyAccess(invocation, access), access.keyPurpose, work);
+  let keysReadAt = performance.now();
   const hasSucceeded = await runTask({
     settings,
     storeAddress: options.store,
@@ -59,6 +65,12 @@ export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
     readStatusOptions: (now) => toStatusPolicy(options, now),
     readMaintenanceOptions: () => readMaintenanceOptions(invocation),
     readEtcdConnection: () => buildEtcdConnectionSettings(invocation),
+    async renewKeys() {
+      if (performance.now() - keysReadAt < KEY_RENEWAL_MS) return;
+      // The new keys replace the old ones in memory, under the same names.
+      await withOptionsOf(invocation, keyOptions);
+      keysReadAt = performance.now();
+    },
     withStore: withUnitStore,
     withCluster: (access, work) =>
       withUnitStore(access, async (store, ring) => {
@@ -66,7 +78,7 @@ export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
         return work(clusterByName(store, ring, name), name);
       }),
     async takeSnapshot({ labels, ...extraOptions }) {
-      delayOptimizingCompiler();
+      if (taskName !== 'follow') delayOptimizingCompiler();
       const stageTimer = createStageTimer();
       const label = Object.entries({ ...labels, ...Object.fromEntries(options.label) });
       const summary = await takeSnapshot(
@@ -80,7 +92,10 @@ export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
     },
     async follow(stopSignal) {
       const { follow } = await import('./follow.ts');
-      return follow({ ...(await withOptionsOf(invocation, followOptions)), signal: stopSignal });
+      return follow(
+        { ...(await withOptionsOf(invocation, followOptions)), signal: stopSignal },
+        MAX_HEARTBEAT_MS,
+      );
     },
     replicate: environment['ETCD_KLOSET_TO'] ? (cluster) => replicate(invocation, cluster) : undefined,
   });

@@ -48,8 +48,8 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
   const repeatedHost = options.ssh.find((name, index) => options.ssh.indexOf(name) !== index);
   if (repeatedHost !== undefined)
     throw new UsageError(`${repeatedHost} is named twice.`, 'Name each host once.');
-  const [checkOrRemoveOption, secondModeOption] = (['check', 'remove'] as const).filter(
-    (name) => options[name] === true,
+  const [modeOption, secondModeOption] = (['check', 'remove', 'join', 'writeJoinFile'] as const).filter(
+    (name) => options[name] !== undefined && options[name] !== false,
   );
   const installOnlyOptions = [
     'printPolicy',
@@ -59,10 +59,13 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
     'hostCredentials',
     'allowDelete',
     ...Object.keys(retentionOptions),
+    ...(options.join === undefined ? [] : ['store', 'cluster', 'retentionOnly']),
   ];
   const conflictingOption =
     secondModeOption ??
     installOnlyOptions.find((name) => sourceOf(name as keyof typeof options) === 'command line');
-  if (checkOrRemoveOption !== undefined && conflictingOption !== undefined)
-    throw new UsageError(`--${checkOrRemoveOption} and ${toFlagName(conflictingOption)} cannot be combined.`);
+  if (modeOption !== undefined && conflictingOption !== undefined)
+    throw new UsageError(
+      `${toFlagName(modeOption)} and ${toFlagName(conflictingOption)} cannot be combined.`,
+    );
 }

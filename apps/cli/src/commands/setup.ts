@@ -51,6 +51,18 @@ export const setupOptions = {
   printPolicy: flagOption("only print the IAM policy for the hosts' access key, which needs no credentials", {
     commandLineOnly: true,
   }),
+  writeJoinFile: valueOption(
+    'FILE',
+    "only save an installed host's keys, credentials and settings for --join",
+    undefined,
+    { completes: 'file', commandLineOnly: true },
+  ),
+  join: valueOption(
+    'FILE',
+    'install a new host from a join file, without questions, the owner key or the other hosts',
+    undefined,
+    { completes: 'file', commandLineOnly: true },
+  ),
   check: flagOption('only check the installation', { commandLineOnly: true }),
   remove: flagOption('remove the installation from the hosts, and keep the store', { commandLineOnly: true }),
   yes: recoverOptions.yes,
@@ -75,7 +87,7 @@ export const setup = defineCommand({
   name: 'setup',
   about: 'protect one cluster: create the store, and install backups and monitoring on its hosts',
   details: `Shows a plan and asks first. It then installs hourly snapshots, continuous backup, retention, checks and
-notifications on every host, and tests them. The hosts share the work, and take over from each other.
+notifications on every host, and tests them. One host is active, and the others take over if it fails.
 
 The owner key stays on this machine. Without a key option it is identity.txt, which is generated for a new store. The
 cluster is named after the last part of the store's address, unless you give --cluster. If the bucket has Object Lock, backups are
@@ -96,6 +108,7 @@ If the backups fail with the new settings, the hosts keep their earlier installa
       line: "setup --ssh cp1,cp2,cp3 --store 's3://etcd-backups/prod?region=eu-central-1' --heartbeat https://hc-ping.com/UUID",
     },
     { what: "replace the hosts' credentials", line: 'setup --ssh cp1,cp2,cp3 --host-credentials aws' },
+    { what: 'on a new host, from cloud-init or Ansible', line: 'setup --join join.json' },
     { what: 'check the installation', line: 'setup --ssh cp1,cp2,cp3 --check' },
   ],
   load: async () => (await import('../actions/setup.ts')).setup,

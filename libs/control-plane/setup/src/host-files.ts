@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { type HostFiles } from './pending-installation.ts';
-import { type HostSettings } from './host-settings.ts';
+import { formatHostSettings, type HostSettings } from './host-settings.ts';
 import { listApiServerNames, type Plan, type PlannedHost } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
 import { type Session } from './session.ts';
@@ -33,8 +33,6 @@ export function buildHostFiles(
   const { role, cluster, protection, retention, channels } = plan;
   const { member, access: storeAccess, program } = host;
   const apiServers = listApiServerNames(plan.hosts);
-  // The API servers come first, because their snapshots have the cluster's keys.
-  const turnOrder = member === undefined ? [] : [...apiServers, ...member.memberNames];
   const settings: HostSettings = {
     role,
     name: member?.name ?? host.hostname,
@@ -81,19 +79,20 @@ export function buildHostFiles(
     config: {
       ...storeAccess.files,
       ...Object.fromEntries(keyFileEntries),
-      [CONFIG_FILES.settings]: `${JSON.stringify(settings, undefined, 2)}\n`,
+      [CONFIG_FILES.settings]: formatHostSettings(settings),
       [CONFIG_FILES.variables]: updateEnvironmentFile(host.files[CONFIG_FILES.variables] ?? '', variables),
     },
-    launcher: archive.launcher,
-    units: formatUnits({
-      backupUnit: archive.backupUnit,
-      role,
-      program: program.path,
-      position: Math.max(0, turnOrder.indexOf(settings.name)),
-      memberCount: Math.max(1, turnOrder.length),
-      storeFolder: detectStorageKind(storeAccess.address) === 'local' ? storeAccess.address : undefined,
-    }),
+    ...buildUnitFiles(settings, storeAccess.address, archive),
   };
+}
+
+export function buildUnitFiles(
+  { role, program }: HostSettings,
+  storeAddress: string,
+  { launcher, backupUnit }: Session['archive'],
+): Omit<HostFiles, 'config'> {
+  const storeFolder = detectStorageKind(storeAddress) === 'local' ? storeAddress : undefined;
+  return { launcher, units: formatUnits({ backupUnit, role, program, storeFolder }) };
 }
 
 /**

@@ -1,10 +1,17 @@
 /* Everything that `setup` can ask of a host. The local host is called directly, and the others through their agents. */
 import { rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
-import { existsOnHost, listHostFolder, CONFIG_FOLDER } from '@etcd-kloset/hosts';
-import { createHostOperations, type HostContext } from '@etcd-kloset/recover';
+import {
+  existsOnHost,
+  listHostFolder,
+  CONFIG_FILES,
+  CONFIG_FOLDER,
+  type Variables,
+} from '@etcd-kloset/hosts';
+import { createHostOperations, type HostContext, removeUploadedPrograms } from '@etcd-kloset/recover';
 import { LEFTOVER_NAME } from './file-changes.ts';
-import { inspectInstallation, inspectMember, readConfigFiles } from './inspect-host.ts';
+import { parseHostSettings } from './host-settings.ts';
+import { inspectInstallation, inspectMember, listForeignVariables, readConfigFiles } from './inspect-host.ts';
 import { removeProgram } from './installed-program.ts';
 import { type HostFiles, PendingInstallation } from './pending-installation.ts';
 import { removeTrialFolder, runInstalledProgram, runTrial, type TrialRequest } from './run-program.ts';
@@ -40,10 +47,14 @@ export function createSetupOperations(context: HostContext) {
     },
     readSystemdVersion: () => readSystemdVersion(context),
     inspectInstallation: () => inspectInstallation(context),
-    inspectMember: ({ selector }: { selector: string | undefined }) => inspectMember(context, selector),
+    inspectMember: ({ selector, variables }: { selector: string | undefined; variables?: Variables }) =>
+      inspectMember(context, selector, variables),
+    listForeignVariables: (variables: Variables) => listForeignVariables(context, variables),
     runTrial: (request: TrialRequest) => runTrial(context, request),
     install: (files: HostFiles) => installation.install(files),
     commit: () => installation.commit(),
+    /** This must be the last operation of a run, because the agent may run from the uploaded program. */
+    removeUploadedPrograms: () => removeUploadedPrograms(context.hostFileSystem.root),
     rollBack: () => installation.rollBack(),
     remove: () => remove(context),
     /** For a oneshot service, which a timer normally starts, this waits until the service has finished. */
@@ -56,6 +67,18 @@ export function createSetupOperations(context: HostContext) {
   };
 }
 
+/** The removal continues without the store, because the host's credentials may have been revoked. */
+async function leaveRoster(context: HostContext): Promise<void> {
+  const config = await readConfigFiles(context);
+  if (parseHostSettings(config[CONFIG_FILES.settings])?.role !== 'member') return;
+  const stateFolder = `/var/lib/${getStateFolderName('status')}`;
+  const { ok } = await runTrial(context, { config, words: ['run-unit', 'leave'], stateFolder });
+  if (!ok)
+    context.report.warn(
+      'this host cannot write to the store, so the other hosts still count it as installed. If they report that it has left the cluster, run `etcd-kloset status --acknowledge` on one of them',
+    );
+}
+
 async function remove(context: HostContext): Promise<void> {
   const { hostFileSystem } = context;
   const removePath = (...parts: string[]): Promise<void> =>
@@ -65,6 +88,7 @@ async function remove(context: HostContext): Promise<void> {
     await removePath(UNIT_FOLDER, unit);
   }
   await runSystemctl(context, ['daemon-reload']);
+  await leaveRoster(context);
   for (const name of listTasks('member').map(getStateFolderName))
     for (const unitDataFolder of UNIT_DATA_FOLDERS) await removePath(unitDataFolder, name);
   for (const name of Object.keys(await readConfigFiles(context))) await removePath(CONFIG_FOLDER, name);

@@ -1,4 +1,5 @@
 /* What `setup` has decided for a host, and what its units do. The file is a stored format, and only `setup` writes it. */
+import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { CONFIG_FILES, findConfigFolder, readOptionalFile, type Variables } from '@etcd-kloset/hosts';
 import { type ChannelSettings } from '@etcd-kloset/notify';
@@ -50,6 +51,22 @@ export function parseHostSettings(text: string | undefined): HostSettings | unde
   } catch {
     return undefined;
   }
+}
+
+export function formatHostSettings(settings: HostSettings): string {
+  return `${JSON.stringify(settings, undefined, 2)}\n`;
+}
+
+/** When a file of the host's configuration last changed, in milliseconds since 1970. */
+export async function readConfigurationTime(environment: Partial<Variables>): Promise<number> {
+  const files = Object.values(CONFIG_FILES).map((name) => path.join(findConfigFolder(environment), name));
+  const times = files.map((file) =>
+    stat(file).then(
+      ({ mtimeMs }) => mtimeMs,
+      () => 0,
+    ),
+  );
+  return Math.max(...(await Promise.all(times)));
 }
 
 export function toChannelSettings({ secrets, ...channel }: HostChannel): ChannelSettings {

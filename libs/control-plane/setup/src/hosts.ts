@@ -24,19 +24,20 @@ export interface Host extends Installation {
 type UnreachableHosts = Parameters<typeof unreachableError>[0];
 
 /**
- * Connects to the hosts, inspects them and runs `work`. Except with `--check`, every host must be reachable and is
- * locked first.
+ * Connects to the hosts, inspects them and runs `work`. Unless the run only reads, every host must be reachable
+ * and is locked first.
  */
 export async function withHosts<Result>(
   session: Session,
   work: (hosts: readonly Host[], unreachable: UnreachableHosts) => Promise<Result>,
 ): Promise<Result> {
   const { options, environment, report, signal, waits: waitNotices, ask } = session;
+  const changesHosts = options.check !== true && options.writeJoinFile === undefined;
   const lockAndInspectHost = async ({
     name,
     operations,
   }: Pick<Host, 'name' | 'operations'>): Promise<Host> => {
-    if (options.check !== true) await operations.lock(describeOperator(environment));
+    if (changesHosts) await operations.lock(describeOperator(environment));
     const installation = await operations.inspectInstallation();
     const { files: configTextByFileName } = installation;
     return {
@@ -62,7 +63,7 @@ export async function withHosts<Result>(
         waits: waitNotices,
       },
       async ({ hosts, unreachable }) => {
-        if (unreachable.length > 0 && options.check !== true) throw unreachableError(unreachable);
+        if (unreachable.length > 0 && changesHosts) throw unreachableError(unreachable);
         return work(await runOnAll(session, hosts, lockAndInspectHost), unreachable);
       },
     );

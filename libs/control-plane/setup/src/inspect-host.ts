@@ -76,10 +76,29 @@ export async function inspectInstallation(context: HostContext): Promise<Install
   };
 }
 
+export function isManagedFileName(name: string): boolean {
+  return (
+    Object.values<string>(CONFIG_FILES).includes(name) ||
+    (name.startsWith(STORE_FILE_PREFIX) && !name.includes('/'))
+  );
+}
+
+/** Names the variables of another host that must be detected again: its endpoints, its preset, and TLS files that this host lacks. */
+export async function listForeignVariables(
+  { hostFileSystem }: HostContext,
+  variables: Variables,
+): Promise<string[]> {
+  const select = (options: string): string[] =>
+    Object.keys(variables).filter((name) => new RegExp(`^(ETCDCTL|ETCD_KLOSET)_(${options})$`).test(name));
+  const tlsNames = select('CACERT|CERT|KEY');
+  const exists = await Promise.all(tlsNames.map((name) => existsOnHost(hostFileSystem, variables[name]!)));
+  return [...select('ENDPOINTS|ATTACH_PRESET'), ...(exists.includes(false) ? tlsNames : [])];
+}
+
 export async function readConfigFiles({ hostFileSystem }: HostContext): Promise<Record<string, string>> {
   const textByFileName: Record<string, string> = {};
   for (const name of await listHostFolder(hostFileSystem, CONFIG_FOLDER)) {
-    if (!Object.values<string>(CONFIG_FILES).includes(name) && !name.startsWith(STORE_FILE_PREFIX)) continue;
+    if (!isManagedFileName(name)) continue;
     textByFileName[name] =
       (await readOptionalFile(path.join(hostFileSystem.root, CONFIG_FOLDER, name))) ?? '';
   }
@@ -89,11 +108,13 @@ export async function readConfigFiles({ hostFileSystem }: HostContext): Promise<
 /**
  * Detects the host's member, and connects to it as the units will.
  *
+ * @param variables replace those of the host's configuration
  * @throws SetupError `setup.unsupported-host`, `setup.conflict`; HostError; EtcdError
  */
 export async function inspectMember(
   context: HostContext,
   selector: string | undefined,
+  variables?: Variables,
 ): Promise<ClusterMember> {
   const { report, signal } = context;
   const {
@@ -104,8 +125,9 @@ export async function inspectMember(
     member: selector,
     isUndo: false,
   });
+  const configuredVariables = variables ?? (await readConfiguredVariables(context.hostFileSystem));
   const apiServer = member === undefined ? await findApiServer(context.hostFileSystem) : undefined;
-  if (apiServer !== undefined) return inspectApiServer(context, apiServer);
+  if (apiServer !== undefined) return inspectApiServer(context, apiServer, configuredVariables);
   if (member === undefined || !DISTRIBUTIONS[member.kind].supportsSetup) {
     throw new SetupError(
       'setup.unsupported-host',
@@ -123,7 +145,6 @@ export async function inspectMember(
     throw new SetupError('setup.unsupported-host', 'a recovery is under way', {
       advice: 'Finish or undo it first.',
     });
-  const configuredVariables = await readConfiguredVariables(context.hostFileSystem);
   const detectedVariables = await detectValuesForUnsetVariables(context, member, configuredVariables);
   const environment = { ...configuredVariables, ...detectedVariables };
   const client = await connectEtcd({
@@ -156,6 +177,7 @@ export async function inspectMember(
 async function inspectApiServer(
   context: HostContext,
   apiServer: NonNullable<Awaited<ReturnType<typeof findApiServer>>>,
+  configured: Variables,
 ): Promise<ClusterMember> {
   const { etcdServers, clientTls } = apiServer;
   if (!(await existsOnHost(context.hostFileSystem, KUBEADM_CERTIFICATES)))
@@ -166,7 +188,6 @@ async function inspectApiServer(
         advice: "Leave it out, and keep your own copy of the API server's keys outside the cluster.",
       },
     );
-  const configured = await readConfiguredVariables(context.hostFileSystem);
   const variables = {
     ...(await detectValuesForUnsetVariables(
       context,

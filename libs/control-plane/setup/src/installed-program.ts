@@ -16,14 +16,20 @@ import {
 import path from 'node:path';
 import { describeError, formatBytes } from '@etcd-kloset/errors';
 import { existsOnHost } from '@etcd-kloset/hosts';
-import { type HostContext, listOwnProgramFiles, PROGRAM_BYTES, RESERVED_BYTES } from '@etcd-kloset/recover';
+import {
+  type HostContext,
+  INSTALLED_PROGRAM_FOLDERS,
+  listOwnProgramFiles,
+  PROGRAM_BYTES,
+  RESERVED_BYTES,
+} from '@etcd-kloset/recover';
 import { SetupError } from './errors.ts';
 import { type FileChanges, lstatIfExists } from './file-changes.ts';
 
-const FOLDER = '/opt/etcd-kloset';
+const FOLDER = INSTALLED_PROGRAM_FOLDERS.setup;
 const PROGRAM = `${FOLDER}/etcd-kloset`;
 const LINK = '/usr/local/bin/etcd-kloset';
-const PACKAGE = { folder: '/usr/lib/etcd-kloset/lib', program: '/usr/bin/etcd-kloset' };
+const PACKAGE = { folder: `${INSTALLED_PROGRAM_FOLDERS.package}/lib`, program: '/usr/bin/etcd-kloset' };
 
 export type ProgramState = 'missing' | 'different' | 'current';
 
@@ -64,6 +70,7 @@ export async function installProgram(
   const linkPath = path.join(hostFileSystem.root, LINK);
   if (findProgramPath() !== PROGRAM) {
     if (await isSymlinkToInstalledProgram(context)) await changes.clear(linkPath);
+    if (!(await isUnpackedArchive(context))) await changes.clear(path.join(hostFileSystem.root, FOLDER));
     return;
   }
   if ((await compareInstalledWithRunning(context)) !== 'current')
@@ -104,10 +111,14 @@ async function copyProgram(folder: string, launcher: string, changes: FileChange
   await changes.write(path.join(folder, path.basename(PROGRAM)), launcher, 0o755);
 }
 
-/** Removes the installed program, unless the administrator unpacked it from a release archive, which its README.md shows. */
+/** A release archive that the administrator has unpacked has a README.md, and is never removed. */
+function isUnpackedArchive({ hostFileSystem }: HostContext): Promise<boolean> {
+  return existsOnHost(hostFileSystem, `${FOLDER}/README.md`);
+}
+
 export async function removeProgram(context: HostContext): Promise<void> {
   const { hostFileSystem } = context;
-  if (await existsOnHost(hostFileSystem, `${FOLDER}/README.md`)) return;
+  if (await isUnpackedArchive(context)) return;
   if (await isSymlinkToInstalledProgram(context)) await rm(path.join(hostFileSystem.root, LINK));
   await rm(path.join(hostFileSystem.root, FOLDER), { recursive: true, force: true });
 }

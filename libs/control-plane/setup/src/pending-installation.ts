@@ -104,7 +104,9 @@ async function writeFiles(
 async function restoreUnitState(context: HostContext, earlier: UnitState): Promise<void> {
   const { name, isEnabled, isActive } = await readUnitState(context, earlier.name);
   if (isEnabled && !earlier.isEnabled) await runSystemctl(context, ['disable', name]);
-  if (isActive && !earlier.isActive) await runSystemctl(context, ['stop', '--no-block', name]);
+  // Stopping the slice would also stop the services that ran before the installation.
+  if (isActive && !earlier.isActive && !name.endsWith('.slice'))
+    await runSystemctl(context, ['stop', '--no-block', name]);
 }
 
 async function reloadUnits(context: HostContext, units: readonly string[]): Promise<void> {

@@ -3,7 +3,7 @@ import { isKlosetError } from '@etcd-kloset/errors';
 import { type HostChannel } from './host-settings.ts';
 import { type Session } from './session.ts';
 
-/** healthchecks.io accepts five pings a minute, and the hosts' status timers send one of them. */
+/** healthchecks.io accepts five pings a minute, and the active host sends one of them. */
 const PINGS_PER_WINDOW = 4;
 const WINDOW_MS = 61_000;
 

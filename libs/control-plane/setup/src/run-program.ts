@@ -10,6 +10,8 @@ const TRIAL_FOLDER = '/run/etcd-kloset-trial';
 
 export interface TrialRequest extends Pick<HostFiles, 'config'> {
   readonly words: readonly string[];
+  /** The state folder of a unit that has been stopped. */
+  readonly stateFolder?: string;
 }
 
 export function runInstalledProgram(
@@ -25,7 +27,7 @@ export function runInstalledProgram(
 /** Runs the new program with a new configuration, without installing either. */
 export async function runTrial(
   context: HostContext,
-  { config, words }: TrialRequest,
+  { config, words, stateFolder }: TrialRequest,
 ): Promise<ProgramResult> {
   const folder = path.join(context.hostFileSystem.root, TRIAL_FOLDER);
   const programFiles = await listOwnProgramFiles();
@@ -41,6 +43,8 @@ export async function runTrial(
         mode: 0o600,
       });
     const command = [programFiles.get('node')!, programFiles.get('etcd-kloset.js')!, ...words];
+    if (stateFolder !== undefined)
+      command.unshift(`STATE_DIRECTORY=${path.join(context.hostFileSystem.root, stateFolder)}`);
     return await runWithConfiguration(context, TRIAL_FOLDER, command);
   } finally {
     await removeTrialFolder(context);

@@ -22,6 +22,8 @@ interface SetupOptions {
   readonly retention: RetentionRules | undefined;
   readonly printPolicy: boolean | undefined;
   readonly check: boolean | undefined;
+  readonly join: string | undefined;
+  readonly writeJoinFile: string | undefined;
   readonly remove: boolean | undefined;
   readonly yes: boolean | undefined;
   readonly member: string | undefined;

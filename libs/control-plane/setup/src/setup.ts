@@ -9,6 +9,8 @@ import { SetupError } from './errors.ts';
 import { formatPolicy, printHostPolicy } from './host-policy.ts';
 import { type Host, requireNoForeignUnits, withHosts } from './hosts.ts';
 import { installOrRollBack, RUN_AGAIN } from './install.ts';
+import { type JoinFile, readJoinFile, writeJoinFile } from './join-file.ts';
+import { joinHosts } from './join.ts';
 import { hasStoreConfigured, type Plan, planSetup } from './plan.ts';
 import { describeRiskWithoutObjectLock, describeLock } from './protection.ts';
 import { writeRecoverySheet } from './recovery-sheet.ts';
@@ -25,10 +27,16 @@ export async function runSetup(request: SetupRequest): Promise<ExitCode> {
   const { options, report } = session;
   try {
     if (options.printPolicy === true) return await printHostPolicy(session);
+    const joinFile = options.join === undefined ? undefined : await readJoinFile(options.join, report.warn);
     return await withHosts(session, async (hosts, unreachable) => {
-      if (options.remove === true) return removeInstallation(session, hosts);
-      if (options.check !== true)
-        return installOnHosts(session, await confirmPlan(session, await planSetup(session, hosts)));
+      if (options.writeJoinFile !== undefined) return writeJoinFile(session, hosts, options.writeJoinFile);
+      if (options.check !== true) {
+        const exitCode = await changeHosts(session, hosts, joinFile);
+        // After a failure, the next attempt uses the uploaded program again.
+        if (exitCode === 0)
+          await runOnAll(session, hosts, ({ operations }) => operations.removeUploadedPrograms());
+        return exitCode;
+      }
       const checks: SetupCheck[] = [
         ...unreachable.map(
           ({ name, reason }) => ({ name: 'hosts', status: 'failed', detail: `${name}: ${reason}` }) as const,
@@ -43,6 +51,16 @@ export async function runSetup(request: SetupRequest): Promise<ExitCode> {
   } finally {
     session.waits.stop();
   }
+}
+
+async function changeHosts(
+  session: Session,
+  hosts: readonly Host[],
+  joinFile: JoinFile | undefined,
+): Promise<ExitCode> {
+  if (session.options.remove === true) return removeInstallation(session, hosts);
+  if (joinFile !== undefined) return joinHosts(session, hosts, joinFile);
+  return installOnHosts(session, await confirmPlan(session, await planSetup(session, hosts)));
 }
 
 function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode> {
@@ -162,6 +180,7 @@ async function removeInstallation(session: Session, hosts: readonly Host[]): Pro
   const installedHosts = hosts.filter((host) => hasStoreConfigured(host) || host.program.state !== 'missing');
   const installedHostNames = installedHosts.map(({ name }) => name);
   if (installedHosts.length === 0) {
+    await runOnAll(session, hosts, ({ operations }) => operations.removeUploadedPrograms());
     throw new SetupError(
       'setup.not-installed',
       `nothing is installed on ${formatNameList(hosts.map(({ name }) => name))}`,

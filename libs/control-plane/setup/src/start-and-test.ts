@@ -3,12 +3,7 @@ import path from 'node:path';
 import { isOngoingCriticalProblem, readStoreStatus, type StoreStatus } from '@etcd-kloset/health';
 import { drillSnapshot, findDrillTools, recordTestRestore } from '@etcd-kloset/drill';
 import { formatCount, formatNameList, isKlosetError } from '@etcd-kloset/errors';
-import {
-  type Cluster,
-  findNewestSnapshot,
-  readMonitoringRecord,
-  type SnapshotSummary,
-} from '@etcd-kloset/kloset';
+import { type Cluster, findNewestSnapshot, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { hasFailed, runOnAll } from '@etcd-kloset/recover';
 import { openSnapshot, restoreToFile, withPlaintextFolder } from '@etcd-kloset/restore';
 import { pollUntil } from '@etcd-kloset/timing';
@@ -22,8 +17,6 @@ import { listTasks, serviceName, getUnitNameToEnable } from './units.ts';
 
 /** How long to wait for a follower. This is long enough for a standby host to take over from a lost host. */
 const FOLLOWER_TIMEOUT_MS = 300_000;
-/** How long `setup` waits for the first host to start continuous backup before it starts the other hosts. */
-const HEAD_START_MS = 30_000;
 const POLL_MS = 2000;
 
 /** A check without its name. */
@@ -67,16 +60,13 @@ export async function startAndTestUnits(
     cluster !== undefined &&
     (await runTestStep('backup', 'taking a backup', () => testBackup(plan, cluster)));
   if (mustStop()) return checks;
-  // The first host starts alone, so that it claims the follower role and the other hosts stand by.
   const unitsToEnable = listTasks(role)
     .filter((task) => task !== 'status')
     .map(getUnitNameToEnable);
-  await hosts[0]!.operations.enableUnits(unitsToEnable);
+  await runOnAll(session, hosts, ({ operations }) => operations.enableUnits(unitsToEnable));
   if (isBackedUp)
     await runTestStep('restore', 'restoring the backup as a test', () => testRestore(session, cluster));
   if (mustStop()) return checks;
-  if (isBackedUp && hosts.length > 1) await waitForFollowerClaim(session, cluster);
-  await runOnAll(session, hosts.slice(1), ({ operations }) => operations.enableUnits(unitsToEnable));
   if (isBackedUp)
     await runTestStep('change log', 'waiting for continuous backup', () =>
       testContinuousBackup(session, plan, cluster),
@@ -184,19 +174,6 @@ function readStatus(
   // An installation that may still be rolled back has not recorded its policy yet.
   const { rpoMs, maxLagMs } = policies[0]!.policy;
   return readStoreStatus(store, ring, { ...limits, rpoMs, maxLagMs, cluster });
-}
-
-/**
- * Waits until the store names a host that runs continuous backup. A timeout or a read error does not fail `setup`, because
- * another host can still take that role, and `testContinuousBackup` checks the result afterwards.
- */
-async function waitForFollowerClaim(session: Session, cluster: Cluster): Promise<void> {
-  await pollUntil(() => readMonitoringRecord(cluster, 'follower').catch(() => false), {
-    intervalMs: POLL_MS,
-    timeoutMs: HEAD_START_MS,
-    onTimeout: () => false,
-    signal: session.signal,
-  });
 }
 
 function testContinuousBackup(session: Session, plan: Plan, cluster: Cluster): Promise<Outcome> {

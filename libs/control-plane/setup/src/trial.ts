@@ -4,8 +4,10 @@ import { type SetupCheck, toFailedCheck } from './check-hosts.ts';
 import { confirmPlan } from './confirm-plan.ts';
 import { SetupError } from './errors.ts';
 import { buildHostFiles } from './host-files.ts';
+import { type Host } from './hosts.ts';
+import { type HostFiles } from './pending-installation.ts';
 import { type PingPacer } from './ping-pacer.ts';
-import { type Plan, type PlannedHost, requireDeletePermissionForRetention } from './plan.ts';
+import { type Plan, requireDeletePermissionForRetention } from './plan.ts';
 import { combineDeleteProbes } from './probe-permissions.ts';
 import { needsConsentToDelete } from './protection.ts';
 import { type Session } from './session.ts';
@@ -21,7 +23,11 @@ export async function testAccessOnHosts(session: Session, plan: Plan, keys: Setu
   const probes: Probe[] = [];
   // The hosts take turns, because they write and delete the same test object.
   for (const host of plan.hosts)
-    probes.push(JSON.parse(await runTestTask(session, plan, host, keys, 'test-access')) as Probe);
+    probes.push(
+      JSON.parse(
+        await runTestTask(host, buildHostFiles(plan, host, keys, session.archive).config, 'test-access'),
+      ) as Probe,
+    );
   const protection = { ...plan.protection, canDelete: combineDeleteProbes(probes) };
   requireDeletePermissionForRetention(plan.role, protection.canDelete);
   const testedPlan = { ...plan, protection };
@@ -49,7 +55,9 @@ export async function testChannelsOnHosts(
   const failures: string[] = [];
   for (const host of hosts) {
     try {
-      await pace(() => runTestTask(session, plan, host, keys, 'test-notification'));
+      await pace(() =>
+        runTestTask(host, buildHostFiles(plan, host, keys, session.archive).config, 'test-notification'),
+      );
     } catch (error) {
       if (JSON.stringify(host.settings?.channels) !== JSON.stringify(channels)) throw error;
       failures.push(toFailedCheck('notify', error).detail);
@@ -61,14 +69,11 @@ export async function testChannelsOnHosts(
 }
 
 /** @returns the standard output of the task */
-async function runTestTask(
-  { archive }: Session,
-  plan: Plan,
-  host: PlannedHost,
-  keys: SetupKeys,
-  task: 'test-access' | 'test-notification',
+export async function runTestTask(
+  host: Host,
+  config: HostFiles['config'],
+  task: 'test-access' | 'test-join' | 'test-notification',
 ): Promise<string> {
-  const { config } = buildHostFiles(plan, host, keys, archive);
   const { ok, stdout, stderr } = await host.operations.runTrial({ config, words: ['run-unit', task] });
   if (ok) return stdout;
   throw new SetupError(

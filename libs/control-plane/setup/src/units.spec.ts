@@ -11,19 +11,13 @@ const OPTIONS: UnitOptions = {
   ),
   role: 'member',
   program: '/bin/true',
-  position: 1,
-  memberCount: 3,
   storeFolder: undefined,
 };
 
 describe('the units of setup', () => {
-  it('give each of three hosts its own time', () => {
-    const listTimes = (timer: string): string[] =>
-      [0, 1, 2].map(
-        (position) => /^OnCalendar=\S+ (\S+)/m.exec(formatUnits({ ...OPTIONS, position })[timer]!)![1]!,
-      );
-    expect(listTimes('etcd-backup.timer')).toEqual(['*:00:10', '*:10:10', '*:20:10']);
-    expect(listTimes('etcd-kloset-status.timer')).toEqual(['*:00/3:30', '*:01/3:30', '*:02/3:30']);
+  it('all run in the slice that yields to etcd', () => {
+    const services = Object.entries(formatUnits(OPTIONS)).filter(([name]) => name.endsWith('.service'));
+    expect(services.map(([, text]) => /^Slice=(.*)/m.exec(text)?.[1])).toEqual(Array(5).fill('kloset.slice'));
   });
 
   it("run in the sandbox of the archive's unit, and leave /var/lib/etcd-backup alone", () => {

@@ -16,6 +16,15 @@ export const UNITS = {
 
 export type Task = keyof typeof UNITS;
 
+/** The status timer starts this service, which starts the other services when the marker files call for them. */
+const SCHEDULER = 'etcd-kloset-scheduler.service';
+/** A slice with a dash in its name would be nested in another. */
+const SLICE = 'kloset.slice';
+
+const MARKER_FOLDER = 'etcd-kloset-follow';
+/** The files that etcd-follow.service renews in each round. systemd removes them when the service stops. */
+export const MARKER_FILES = { monitoring: 'monitoring', active: 'active', departed: 'departed' } as const;
+
 const TASKS: Readonly<Record<HostRole, readonly Task[]>> = {
   member: ['backup', 'follow', 'status', 'maintenance'],
   retention: ['maintenance'],
@@ -23,7 +32,7 @@ const TASKS: Readonly<Record<HostRole, readonly Task[]>> = {
 
 const DESCRIPTIONS: Readonly<Record<Task, string>> = {
   backup: 'Back up etcd, unless another host has done so in this hour',
-  follow: 'Back up etcd continuously, or stand by',
+  follow: 'Back up etcd continuously and monitor the backups, or stand by',
   status: 'Monitor the backups of etcd',
   maintenance: 'Apply retention to the backups of etcd, check them and extend their locks',
 };
@@ -31,15 +40,29 @@ const DESCRIPTIONS: Readonly<Record<Task, string>> = {
 const HEADER =
   '# Written by `etcd-kloset setup`, which replaces this file. Make changes with `systemctl edit`.';
 
+/** A weight counts only among siblings, so the slice is beside system.slice and kubepods.slice, where etcd runs. */
+const SLICE_TEXT = `${HEADER}
+[Unit]
+Description=The backups of etcd, which yield CPU and disk to everything else
+
+[Slice]
+CPUWeight=20
+IOWeight=20
+`;
+
+/** The active host backs up at the full hour, and maintains the store at 02:40. The timers catch what it has left undone. */
+const TIMER_DIRECTIVES: Readonly<Record<Exclude<Task, 'follow'>, readonly string[]>> = {
+  backup: ['OnCalendar=*-*-* *:08:00 UTC', 'RandomizedDelaySec=4min', 'Persistent=yes'],
+  maintenance: ['OnCalendar=*-*-* 03:20:00 UTC', 'RandomizedDelaySec=1h', 'Persistent=yes'],
+  status: ['OnCalendar=*-*-* *:*:05 UTC', 'RandomizedDelaySec=30', `Unit=${SCHEDULER}`],
+};
+
 export interface UnitOptions {
   /** The text of the archive's backup unit. */
   readonly backupUnit: string;
   readonly role: HostRole;
   /** The path of the installed program. */
   readonly program: string;
-  /** The position of the host among the cluster's members, from 0, and their number. The hosts take turns in this order. */
-  readonly position: number;
-  readonly memberCount: number;
   /** Set if the store is a folder. */
   readonly storeFolder: string | undefined;
 }
@@ -66,25 +89,32 @@ export function listTasks(role: HostRole): readonly Task[] {
 }
 
 export function listUnitNames(role: HostRole): string[] {
-  return [...new Set(TASKS[role].flatMap((task) => [getUnitNameToEnable(task), serviceName(task)]))];
+  return [
+    ...new Set(TASKS[role].flatMap((task) => [getUnitNameToEnable(task), serviceName(task)])),
+    ...(role === 'member' ? [SCHEDULER] : []),
+    SLICE,
+  ];
 }
 
 /** @returns the content of each unit file, by its name */
 export function formatUnits(options: UnitOptions): Record<string, string> {
-  const textByUnitName: Record<string, string> = {};
+  const textByUnitName: Record<string, string> = { [SLICE]: SLICE_TEXT };
+  if (options.role === 'member') textByUnitName[SCHEDULER] = formatScheduler();
   for (const task of TASKS[options.role]) {
     textByUnitName[serviceName(task)] = formatService(task, options);
-    if (task !== 'follow') textByUnitName[getUnitNameToEnable(task)] = formatTimer(task, options);
+    if (task !== 'follow') textByUnitName[getUnitNameToEnable(task)] = formatTimer(task);
   }
   return textByUnitName;
 }
 
 function formatService(task: Task, { backupUnit, program, storeFolder }: UnitOptions): string {
   const quotedStoreFolder = storeFolder && `"${storeFolder.replace(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
+  // Both monitoring services have one user and one state, so that each can resolve what the other has reported.
+  const isMonitor = task === 'follow' || task === 'status';
   const serviceDirectives = backupUnit
     .slice(backupUnit.indexOf('# The spool'))
     .replace(/^ExecStart=.*/m, `StateDirectory=%N\nExecStart=${program} run-unit ${task}`)
-    .replaceAll('%N', getStateFolderName(task))
+    .replaceAll('%N', getStateFolderName(isMonitor ? 'status' : task))
     .trimEnd();
   return [
     HEADER,
@@ -92,10 +122,15 @@ function formatService(task: Task, { backupUnit, program, storeFolder }: UnitOpt
     `Description=${DESCRIPTIONS[task]}`,
     'Wants=network-online.target',
     'After=network-online.target',
+    ...(isMonitor ? [] : [`ConditionPathExists=!/run/${MARKER_FOLDER}/${MARKER_FILES.departed}`]),
     ...(quotedStoreFolder === undefined ? [] : [`RequiresMountsFor=${quotedStoreFolder}`]),
     '',
     '[Service]',
-    ...(task === 'follow' ? ['Restart=always', 'RestartSec=30'] : ['Type=oneshot']),
+    ...(task === 'follow'
+      ? ['Restart=always', 'RestartSec=10', `RuntimeDirectory=${MARKER_FOLDER}`]
+      : ['Type=oneshot']),
+    ...(isMonitor && storeFolder === undefined ? [`User=${UNITS.status}`] : []),
+    `Slice=${SLICE}`,
     // The status unit also takes the backups that are requested through the store.
     ...(task === 'status' ? ['TimeoutStartSec=30min'] : []),
     serviceDirectives,
@@ -118,27 +153,43 @@ function formatStoreFolderDirectives(folder: string): string[] {
   ];
 }
 
-function formatTimer(
-  task: Exclude<Task, 'follow'>,
-  { position: memberIndex, memberCount }: UnitOptions,
-): string {
-  const padToTwoDigits = (value: number): string => String(value).padStart(2, '0');
-  const onCalendarByTask = {
-    // The first host normally takes the snapshot, and the others find it in the store.
-    backup: `*:${padToTwoDigits(Math.floor((memberIndex * 30) / memberCount))}:10`,
-    // One host runs in each minute, so no two of them notify at once.
-    status: `*:${padToTwoDigits(memberIndex)}/${memberCount}:30`,
-    maintenance: `${padToTwoDigits(2 + memberIndex)}:40:00`,
-  };
+/** The scheduler is a shell script, because starting Node every minute would take about as much CPU time as an idle etcd. */
+function formatScheduler(): string {
+  const start = (task: Task): string => `systemctl start --no-block ${serviceName(task)}`;
+  const startUnlessTimerStopped = (task: Task): string =>
+    `if systemctl --quiet is-active ${getUnitNameToEnable(task)}; then ${start(task)}; fi`;
+  const script = [
+    `[ -n "$(find /run/${MARKER_FOLDER}/${MARKER_FILES.monitoring} -mmin -1.5 2>/dev/null)" ] || ${start('status')};`,
+    `[ -e /run/${MARKER_FOLDER}/${MARKER_FILES.active} ] || exit 0;`,
+    'case $(date -u +%H:%M) in',
+    `*:00) ${startUnlessTimerStopped('backup')} ;;`,
+    `02:40) ${startUnlessTimerStopped('maintenance')} ;;`,
+    'esac',
+  ];
+  return [
+    HEADER,
+    '[Unit]',
+    `Description=Start the tasks of the active host, and monitor while ${serviceName('follow')} does not`,
+    '',
+    '[Service]',
+    'Type=oneshot',
+    `Slice=${SLICE}`,
+    'LogLevelMax=notice',
+    'SyslogLevel=warning',
+    `ExecStart=/bin/sh -c '${script.join(' \\\n  ').replaceAll(/[$%]/g, '$&$&')}'`,
+    '',
+  ].join('\n');
+}
+
+function formatTimer(task: Exclude<Task, 'follow'>): string {
   return [
     HEADER,
     '[Unit]',
     `Description=${DESCRIPTIONS[task]}`,
     '',
     '[Timer]',
-    `OnCalendar=*-*-* ${onCalendarByTask[task]} UTC`,
+    ...TIMER_DIRECTIVES[task],
     'AccuracySec=1s',
-    ...(task === 'status' ? [] : ['Persistent=yes']),
     '',
     '[Install]',
     'WantedBy=timers.target',

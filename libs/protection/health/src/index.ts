@@ -7,7 +7,8 @@ export {
   type StoreStatus,
 } from './cluster-state.ts';
 export { recordBackupFailure } from './backup-failures.ts';
-export { type HostProbe, recordReadiness } from './readiness.ts';
+export { type HostProbe, recordReadiness, withdrawReadiness } from './readiness.ts';
+export { type MemberFault } from './problems/evidence.ts';
 export { REJECTED_WRITES } from './rejected-writes.ts';
 export { isAbandoned, toClusterEvidence, toMaintenanceEvidence } from './cluster-evidence.ts';
 export { type ClusterReading, updateReading } from './update-reading.ts';

@@ -284,7 +284,7 @@ describe('status, the units and the API', () => {
   it('report no restart of etcd, warn of one blocked host, and forget a host that was removed', async () => {
     expect(await probeOn('cp1')).toBe(false);
     await probeOn('cp1', { obstacle: failure });
-    await followFor(3);
+    await followFor(2);
     expect(await listAgreedProblems()).toEqual([]);
     expect([await probeOn('cp2'), await probeOn('cp2'), await probeOn('cp1', { obstacle: failure })]).toEqual(
       [true, false, false],

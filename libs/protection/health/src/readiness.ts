@@ -9,12 +9,17 @@ import {
   JOURNAL_TOLERANCE_MS,
   type JournalEntryType,
   type JournalObject,
+  listJournal,
   readJournalEntries,
 } from '@etcd-kloset/kloset';
 import * as z from 'zod';
 import { failureSchema } from './backup-failures.ts';
-import { type Failure, type Readiness } from './problems/evidence.ts';
-import { READINESS_LIFETIME_MS, selectCurrentReadiness } from './problems/readiness-findings.ts';
+import { type Failure, MEMBER_FAULTS, type MemberFault, type Readiness } from './problems/evidence.ts';
+import {
+  groupObstacles,
+  READINESS_LIFETIME_MS,
+  selectCurrentReadiness,
+} from './problems/readiness-findings.ts';
 
 /** A host repeats a finding after this time, so that it does not expire. */
 const RENEWAL_MS = 3_600_000;
@@ -26,6 +31,18 @@ const READINESS_ENTRY: JournalEntryType<Readiness> = {
   schema: z.object({
     obstacles: z.array(failureSchema.extend({ host: name, since: z.iso.datetime() })).max(MAX_HOSTS),
     readyHosts: z.array(name).max(MAX_HOSTS),
+    members: z
+      .array(
+        z.object({
+          host: name,
+          memberId: z.string().regex(/^[0-9a-f]{1,16}$/),
+          fault: z.enum(MEMBER_FAULTS),
+          since: z.iso.datetime(),
+          at: z.iso.datetime(),
+        }),
+      )
+      .max(MAX_HOSTS)
+      .optional(),
     alarms: z.object({ types: z.array(name).max(8), at: z.iso.datetime() }).optional(),
   }),
 };
@@ -37,6 +54,8 @@ export interface HostProbe {
   readonly obstacle: Failure | undefined;
   /** The types of etcd's active alarms, sorted. Undefined if the host could not list them. */
   readonly alarms: readonly string[] | undefined;
+  /** Undefined if the host has not compared etcd's members with the installed hosts. */
+  readonly memberFaults?: readonly MemberFault[] | undefined;
 }
 
 /** Only the newest entry applies. If it is wrong or unreadable, each host corrects it in its next round. @throws StorageError */
@@ -54,7 +73,7 @@ export async function readReadiness(
 }
 
 /**
- * Stores a host's probe, unless the journal already says the same. The hosts take turns, and one whose update was lost
+ * Stores a host's probe, unless the journal already says the same. A host whose update was lost
  * repeats it in its next round.
  *
  * @returns whether an entry was appended
@@ -66,7 +85,7 @@ export async function recordReadiness(
     readonly readiness?: Readiness | undefined;
     readonly newest?: { readonly time: string } | undefined;
   },
-  { host, obstacle, alarms }: HostProbe,
+  { host, obstacle, alarms, memberFaults }: HostProbe,
   now: Date,
 ): Promise<boolean> {
   const at = now.toISOString();
@@ -74,7 +93,10 @@ export async function recordReadiness(
   const current = selectCurrentReadiness(stored.readiness, snapshotTime, now);
   const isRecent = (time: string): boolean => +now - Date.parse(time) < RENEWAL_MS;
   const known = current.obstacles.find((each) => each.host === host);
-  const obstacles = current.obstacles.filter((each) => each.host !== host);
+  // A failure of all hosts ends with the first that is ready. A host that is still blocked says so in its next round.
+  const { common } = groupObstacles(current);
+  const ended = obstacle === undefined && common.some((each) => each.host === host) ? common : [];
+  const obstacles = current.obstacles.filter((each) => each.host !== host && !ended.includes(each));
   const readyHosts = current.readyHosts.filter((each) => each !== host);
   if (obstacle === undefined) readyHosts.push(host);
   else if (known !== undefined && isRecent(known.at) && (readyHosts.length > 0 || known.at > snapshotTime))
@@ -86,9 +108,30 @@ export async function recordReadiness(
   const next: Readiness = {
     obstacles: obstacles.slice(-MAX_HOSTS).sort((a, b) => (a.host < b.host ? -1 : 1)),
     readyHosts: obstacles.length === 0 ? [] : readyHosts.slice(-MAX_HOSTS).sort(),
+    members: (memberFaults ?? current.members ?? []).slice(0, MAX_HOSTS).map((found) => {
+      const earlier = current.members?.find(
+        (each) => each.memberId === found.memberId && each.fault === found.fault,
+      );
+      return earlier !== undefined && isRecent(earlier.at)
+        ? earlier
+        : { ...found, since: earlier?.since ?? at, at };
+    }),
     alarms: keepsAlarms ? current.alarms : alarms.length === 0 ? undefined : { types: alarms, at },
   };
   if (isDeepStrictEqual(next, current)) return false;
   await appendJournalEntry(cluster, READINESS_ENTRY, next, host);
   return true;
+}
+
+/** Removes the findings about a host whose installation is being removed. @throws StorageError */
+export async function withdrawReadiness(cluster: Cluster, host: string, now: Date): Promise<void> {
+  const journal = await listJournal(cluster, { since: new Date(+now - READINESS_LIFETIME_MS) });
+  const current = selectCurrentReadiness(await readReadiness(cluster, journal, now), '', now);
+  const next: Readiness = {
+    ...current,
+    obstacles: current.obstacles.filter((each) => each.host !== host),
+    readyHosts: current.readyHosts.filter((each) => each !== host),
+    members: current.members?.filter((each) => each.host !== host || each.fault !== 'departed'),
+  };
+  if (!isDeepStrictEqual(next, current)) await appendJournalEntry(cluster, READINESS_ENTRY, next, host);
 }

@@ -75,10 +75,7 @@ const UNANNOUNCED_ENDS: readonly ProblemCode[] = [
   'etcd.mass-deletion',
   'store.tampered',
 ];
-/**
- * How often the reports, the damage notes and the older records are listed. A worker can die before it announces a report.
- * A prime number of minutes passes the sweeps from host to host.
- */
+/** How often the reports, the damage notes and the older records are listed. A worker can die before it announces a report. */
 const SWEEP_MS = 19 * 60_000;
 /** A snapshot that follows its parent sooner than this was probably taken by hand, to fix something. */
 const MIN_SCHEDULED_GAP_MS = 4 * 60_000;
@@ -88,8 +85,8 @@ interface UpdateOptions extends ReadOptions {
   readonly readsAll?: boolean | undefined;
   /** Set on the cluster's own hosts. */
   readonly isHost?: boolean | undefined;
-  /** When this or another host last had a round. Default: the time of the previous reading. */
-  readonly previousRound?: Date | undefined;
+  /** A standby host leaves the sweeps to the active one. */
+  readonly isStandby?: boolean | undefined;
   /** A complete reading includes the results that were stored from this time on. */
   readonly resultsSince?: Date | undefined;
   /** Receives the journal, or at least its entries since the previous reading, so that the caller need not list it too. */
@@ -242,15 +239,15 @@ async function advance(
 async function hasUnannouncedChange(
   cluster: Cluster,
   previous: ClusterReading,
-  { now, isHost, previousRound = previous.checkedAt }: UpdateOptions,
+  { now, isHost, isStandby }: UpdateOptions,
 ): Promise<boolean> {
-  const { stored, snapshots, sentinels } = previous;
-  const isSweepDue = Math.floor(+now / SWEEP_MS) !== Math.floor(+previousRound / SWEEP_MS);
+  const { stored, snapshots, sentinels, checkedAt } = previous;
+  const isSweepDue = isStandby !== true && Math.floor(+now / SWEEP_MS) !== Math.floor(+checkedAt / SWEEP_MS);
   if (isSweepDue && (await digestReports(cluster)) !== previous.reportsDigest) return true;
   // The hosts of `setup` look for tampering themselves, and record a finding in the journal.
   if (stored.policy?.managedBy === 'setup' && isHost !== true) return false;
   return (
-    (await sampleForTampering(cluster, previousRound, now)) !== undefined ||
+    (await sampleForTampering(cluster, checkedAt, now)) !== undefined ||
     (isHost === true &&
       ((await hasLostSentinel(cluster, sentinels)) ||
         (isSweepDue && (await listLostRecords(cluster, snapshots)).length > 0)))

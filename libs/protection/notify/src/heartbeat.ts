@@ -112,7 +112,7 @@ function buildHealthPing(
     // A heartbeat may be the only channel, and nothing else would remind the user.
     ...new Set(
       warnings
-        .filter(({ code }) => code === 'drill.overdue')
+        .filter(({ code }) => ['drill.overdue', 'etcd.member-down', 'host.not-installed'].includes(code))
         .map(({ cause, remedy }) => `${cause} ${remedy}`),
     ),
     ...(unconfirmedClusters.length === 0

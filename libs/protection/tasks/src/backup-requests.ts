@@ -31,7 +31,7 @@ type BackupRequestErrorCode =
 
 class BackupRequestError extends KlosetError<BackupRequestErrorCode> {}
 
-/** Hosts ignore an older request. One host looks in each minute, so this is enough while a minority of them is down. */
+/** Hosts ignore an older request. The active host looks every minute, and this is long enough for a standby host to take over. */
 const REQUEST_LIFETIME_MS = 5 * 60_000;
 /** The requester gives up after this time without a new answer. */
 const SILENCE_LIMIT_MS = REQUEST_LIFETIME_MS + 60_000;

@@ -84,10 +84,12 @@ const PERIOD_MS: Readonly<Record<HostFilePart, number>> = {
  * Returns the id of this interval's verified snapshot, unless this host has files that recent snapshots lack.
  *
  * A recovered cluster has a new id, so the snapshots from before a recovery do not count.
+ *
+ * @param clusterId undefined if this host cannot reach etcd
  */
 export async function findSufficientSnapshotId(
   cluster: Cluster,
-  clusterId: string,
+  clusterId: string | undefined,
   ownParts: readonly HostFilePart[],
   intervalMs: number,
 ): Promise<string | undefined> {
@@ -100,14 +102,15 @@ export async function findSufficientSnapshotId(
     };
   };
   const summary = await findNewestSnapshot(cluster, isRegular, within(intervalMs));
-  if (summary?.proof !== 'proven' || summary.etcd.clusterId !== clusterId) return undefined;
+  if (summary?.proof !== 'proven' || (clusterId !== undefined && summary.etcd.clusterId !== clusterId))
+    return undefined;
   for (const part of ownParts.filter((each) => !hasHostFilePart(summary, each))) {
     const withPart = await findNewestSnapshot(
       cluster,
       (each) => hasHostFilePart(each, part),
       within(Math.max(intervalMs, PERIOD_MS[part])),
     );
-    if (withPart?.etcd.clusterId !== clusterId) return undefined;
+    if (withPart?.etcd.clusterId !== summary.etcd.clusterId) return undefined;
   }
   return summary.id;
 }

@@ -3,7 +3,8 @@ import path from 'node:path';
 
 /**
  * Gives a simulated host a `systemctl` that runs the `ExecStart` of its unit files. Timers never fire, and there is no sandbox:
- * `npm run test:cluster` tests both. The id of a running service's process is in `run/UNIT.pid`. A test can
+ * `npm run test:cluster` tests both. Without a runtime folder, the follower's service leaves all monitoring to the status unit.
+ * The id of a running service's process is in `run/UNIT.pid`. A test can
  * make a service fail or wait with shell commands in `run/UNIT.before`.
  */
 export function installFakeSystemd(root: string): void {

@@ -3,6 +3,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { EtcdCluster, run } from '@etcd-kloset/testing';
 import { type FailureRow } from './check-monitors.ts';
+import { PROBLEM_KINDS } from '@etcd-kloset/health';
 import { HostUnits } from './host-units.ts';
 import { HOUR_MS, type Installation, MINUTE_MS, WORKERS } from './installation.ts';
 
@@ -77,24 +78,25 @@ type HostStep = (site: Installation, units: HostUnits) => unknown;
 
 /** A failure that only the hosts' status units can see. All hosts together must report it once, before any backup has failed. */
 function seenByHosts(
-  row: Omit<FailureRow, 'code' | 'cause' | 'remedy'>,
+  row: Omit<FailureRow, 'code' | 'cause' | 'remedy'> & Partial<Pick<FailureRow, 'code'>>,
   cause: HostStep,
   remedy: HostStep = (_, units) => units.setOnAll({}),
 ): FailureRow {
-  const { severity = 'critical' } = row;
+  const { code = 'backup.blocked', severity = PROBLEM_KINDS[code].severity } = row;
+  const { title } = PROBLEM_KINDS[code];
   return {
-    code: 'backup.blocked',
+    code,
     ...row,
     async cause(site) {
       const units = await HostUnits.start(site);
       await cause(site, units);
       expect(await units.monitor()).toEqual([]);
       await site.jump(3.5 * MINUTE_MS);
-      expect(await units.monitor()).toEqual([`[${severity.toUpperCase()}] Next backup would fail`]);
+      expect(await units.monitor()).toEqual([`[${severity.toUpperCase()}] ${title}`]);
       expect(units.lastPing).toBe(severity === 'critical' ? 'fail' : 'success');
       repairs.set(site, async () => {
         await remedy(site, units);
-        expect(await units.monitor()).toEqual(['[RESOLVED] Next backup would fail']);
+        expect(await units.monitor()).toEqual([`[RESOLVED] ${title}`]);
       });
     },
     remedy: (site) => repairs.get(site)!(),
@@ -137,6 +139,42 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
     },
     ({ folder }, units) =>
       (units.variables[units.names[1]!] = { ETCD_KLOSET_SPOOL_DIR: path.join(folder, 'absent') }),
+  ),
+  seenByHosts(
+    {
+      title: 'one of three members stops',
+      code: 'etcd.member-down',
+      options: THREE_MEMBERS,
+      says: 'does not answer',
+    },
+    async ({ etcd }, units) => {
+      await units.monitor();
+      await etcd.members[2]!.stop();
+    },
+    ({ etcd }) => etcd.members[2]!.start(),
+  ),
+  seenByHosts(
+    {
+      title: 'a member has no installation',
+      code: 'host.not-installed',
+      options: THREE_MEMBERS,
+      says: 'setup --join',
+    },
+    (_, units) => units.names.pop(),
+    ({ etcd }, units) => units.names.push(etcd.members[2]!.name),
+  ),
+  seenByHosts(
+    {
+      title: 'a host leaves the cluster',
+      code: 'host.departed',
+      options: THREE_MEMBERS,
+      says: 'setup --remove',
+    },
+    async (_, units) => {
+      await units.monitor();
+      await units.removeMember(units.names[2]!);
+    },
+    (_, units) => units.run(units.names.pop()!, ['run-unit', 'leave']),
   ),
   seenByHosts({ title: 'an attached file disappears', says: 'absent.yaml' }, ({ folder }, units) =>
     units.setOnAll({ ETCD_KLOSET_ATTACH: path.join(folder, 'absent.yaml') }),

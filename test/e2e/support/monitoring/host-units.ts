@@ -6,7 +6,8 @@ import { type Installation } from './installation.ts';
 
 /** Runs the units of `setup` for each etcd member of an installation, and receives their notifications. */
 export class HostUnits {
-  readonly names: readonly string[];
+  /** The hosts that have an installation. */
+  readonly names: string[];
   /** Further variables of each host, by its name. */
   variables: Record<string, NodeJS.ProcessEnv> = {};
   readonly #site: Installation;
@@ -32,6 +33,36 @@ export class HostUnits {
 
   setOnAll(variables: NodeJS.ProcessEnv): void {
     this.variables = Object.fromEntries(this.names.map((name) => [name, variables]));
+  }
+
+  /** Runs the backup unit with control-plane files that no snapshot has, so that a backup is due. */
+  runDueBackup(host: string, variables: NodeJS.ProcessEnv = {}): Promise<CommandResult> {
+    const root = path.join(this.#site.folder, host, 'root');
+    mkdirSync(`${root}/etc/kubernetes/pki`, { recursive: true });
+    for (const name of ['ca.crt', 'ca.key', 'sa.key'])
+      writeFileSync(`${root}/etc/kubernetes/pki/${name}`, name);
+    return this.run(host, ['run-unit', 'backup'], {
+      ETCD_KLOSET_ATTACH_PRESET: 'kubeadm',
+      ETCD_KLOSET_ATTACH_ROOT: root,
+      ...variables,
+    });
+  }
+
+  /** Removes a host's member from etcd, and leaves its installation. */
+  async removeMember(host: string): Promise<void> {
+    const { etcd } = this.#site;
+    await etcd.members.find(({ name }) => name === host)!.stop();
+    const { stdout } = await etcd.etcdctl(['member', 'list']);
+    const id = stdout
+      .split('\n')
+      .find((line) => line.includes(` ${host},`))!
+      .split(',')[0]!;
+    await this.#site.until(`etcd removes ${host}`, () =>
+      etcd.etcdctl(['member', 'remove', id]).then(
+        () => true,
+        () => false,
+      ),
+    );
   }
 
   /** Runs a command with a host's configuration. As under systemd, each unit has its own state and cache. */

@@ -62,7 +62,7 @@ export interface CommandArguments {
 export interface CommandOptions {
   'setup':
     & Flags<'allowDelete' | 'retentionOnly' | 'printPolicy' | 'check' | 'remove' | 'yes' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'heartbeat' | 'notify' | 'interval' | 'hostCredentials' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'member' | 'sshProgram' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'heartbeat' | 'notify' | 'interval' | 'hostCredentials' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'writeJoinFile' | 'join' | 'member' | 'sshProgram' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'keyFile' | 'passphraseFile'>;
   'init':
     & Flags<'classic' | 'json' | 'quiet'>

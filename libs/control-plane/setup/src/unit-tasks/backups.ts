@@ -17,16 +17,7 @@ import { readEtcdClusterId, type UnitContext, withClusterInStore } from './unit-
 
 /** @returns the failure of the backup */
 export async function backUpIfDue(context: UnitContext): Promise<TaskFailure | undefined> {
-  const snapshotId = await withClusterInStore(context, async (cluster) =>
-    findSufficientSnapshotId(
-      cluster,
-      await readEtcdClusterId(context),
-      listHostFileParts({
-        attachments: await readAttachedFiles({ ...context.backupOptions, attach: [] }, {}),
-      }),
-      await readSnapshotIntervalMs(context, cluster),
-    ),
-  ).catch(ignoreLookupError(context));
+  const snapshotId = await findSnapshotOfInterval(context);
   if (snapshotId !== undefined) {
     context.report.note(`no backup is due: the snapshot of this interval is ${snapshotId}`);
     return undefined;
@@ -34,7 +25,28 @@ export async function backUpIfDue(context: UnitContext): Promise<TaskFailure | u
   const failure = await catchFailure(context, TASKS.snapshot.label, () => takeScheduledSnapshot(context));
   if (failure === undefined && context.replicate !== undefined)
     await runTask(context, 'replication', () => replicate(context));
-  return failure;
+  // Another host may have stored the snapshot in the meantime.
+  const isSuperseded =
+    failure !== undefined &&
+    failure.code !== 'change-log.gap' &&
+    (await findSnapshotOfInterval(context)) !== undefined;
+  return isSuperseded ? undefined : failure;
+}
+
+/** A fault of this host, such as a stopped etcd or an unreadable file, does not make a backup due. */
+function findSnapshotOfInterval(context: UnitContext): Promise<string | undefined> {
+  const ignoreError = ignoreLookupError(context);
+  return withClusterInStore(context, async (cluster) =>
+    findSufficientSnapshotId(
+      cluster,
+      await readEtcdClusterId(context).catch(ignoreError),
+      listHostFileParts({
+        attachments:
+          (await readAttachedFiles({ ...context.backupOptions, attach: [] }, {}).catch(ignoreError)) ?? [],
+      }),
+      await readSnapshotIntervalMs(context, cluster),
+    ),
+  ).catch(ignoreError);
 }
 
 async function takeScheduledSnapshot({ takeSnapshot }: UnitContext): Promise<TaskFailure | undefined> {

@@ -1,9 +1,6 @@
 /* Runs the maintenance tasks that are due, through the same functions as the services' workers. */
-import { stat } from 'node:fs/promises';
-import path from 'node:path';
 import { findDrillTools } from '@etcd-kloset/drill';
 import { formatCountWithNoun } from '@etcd-kloset/errors';
-import { CONFIG_FILES, findConfigFolder } from '@etcd-kloset/hosts';
 import {
   type Cluster,
   DEFAULT_POLICY,
@@ -29,6 +26,7 @@ import {
   toTaskFailure,
 } from '@etcd-kloset/tasks';
 import { DAY_MS } from '@etcd-kloset/timing';
+import { readConfigurationTime } from '../host-settings.ts';
 import { parseRetentionArguments } from '../plan-retention.ts';
 import { catchFailure, ignoreLookupError } from './failures.ts';
 import { readLocalTime, writeLocalTime } from './state-files.ts';
@@ -81,7 +79,7 @@ async function maintainCluster(context: UnitContext): Promise<FailedTask[]> {
     const stored = await readTaskSchedule(cluster, {
       looksEveryMs: DAY_MS,
       role: isEnabled.drill ? 'owner' : settings.prunes ? 'keeper' : 'writer',
-      configuredAtMs: await readConfigurationTime(context),
+      configuredAtMs: await readConfigurationTime(context.environment),
       // A machine outside the cluster never relies on the hosts to extend the locks.
       extendedLocksAtMs: settings.role === 'member' ? await readLocalTime(context, 'locks-extended') : 0,
     });
@@ -250,15 +248,4 @@ async function drill(
     result === undefined ? 'there is no snapshot for a drill' : `passed: drill of ${result.snapshot}`,
   );
   return undefined;
-}
-
-async function readConfigurationTime({ environment }: UnitContext): Promise<number> {
-  const files = Object.values(CONFIG_FILES).map((name) => path.join(findConfigFolder(environment), name));
-  const times = files.map((file) =>
-    stat(file).then(
-      ({ mtimeMs }) => mtimeMs,
-      () => 0,
-    ),
-  );
-  return Math.max(...(await Promise.all(times)));
 }

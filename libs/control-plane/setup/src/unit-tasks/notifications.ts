@@ -1,9 +1,8 @@
 /*
  * Sends notifications directly from a host's systemd units, without the etcd-kloset services.
  *
- * The problems that the store shows are the same for all hosts, so the hosts take turns and share one state in the
- * store. A failure that cannot be stored has its notification state in a local file. If the store itself has failed,
- * the hosts' ranks decide which of them reports it.
+ * The problems that the store shows are the same for all hosts, so the hosts share one state in the store. A failure that
+ * cannot be stored has its notification state in a local file, and each host that has it reports it.
  */
 import {
   type Evidence,
@@ -19,79 +18,92 @@ import {
   recordReadiness,
   type StatusOptions,
 } from '@etcd-kloset/health';
-import { describeError, isKlosetError } from '@etcd-kloset/errors';
+import { describeError, type KlosetError } from '@etcd-kloset/errors';
 import { DRILL_REMINDER_MS } from '@etcd-kloset/hosts';
-import { type Cluster, type JournalObject } from '@etcd-kloset/kloset';
+import { type Cluster } from '@etcd-kloset/kloset';
 import { Notifier, type NotifierStateStore } from '@etcd-kloset/notify';
 import { isStorageError, redactUrl, toPortableAddress } from '@etcd-kloset/storage';
+import { type BackupRequest, findOpenBackupRequest } from '@etcd-kloset/tasks';
 import { type HostChannel, toChannelSettings } from '../host-settings.ts';
 import { openLocalNotifierState, openSharedNotifierState } from './notifier-state.ts';
-import { probeHost } from './probe-host.ts';
 import { openStateFile } from './state-files.ts';
 import { type UnitContext, withClusterInStore } from './unit-context.ts';
 import { createJournalRecorder } from './record-incidents.ts';
 
-/** For each host before it, a host waits this long before it also reports a failure of the store. Those hosts may not have the failure. */
-const RANK_DELAY_MS = 3_600_000;
+export interface MonitoringOutcome {
+  /** False if the store could not be read, or a channel is not up to date. An open problem is no such failure. */
+  readonly hasSucceeded: boolean;
+  /** Requests are found during monitoring, which lists the journal anyway. */
+  readonly request?: BackupRequest | undefined;
+}
 
-/** Runs one round of monitoring. It fails if the store cannot be read or a channel is not up to date, but not for an open problem. */
-export async function runMonitoringRound(
+interface MonitoringOptions {
+  /** The cluster's name. */
+  readonly name: string;
+  readonly probe: HostProbe;
+  readonly isStandby: boolean;
+  /** The newest record of the topic `notified`. */
+  readonly notifierRecord: unknown;
+}
+
+/** Lists the cluster's problems, and notifies the channels. @throws StorageError */
+export async function monitorCluster(
   context: UnitContext,
-  /** Reads more from the cluster, with this round's listing of the journal. */
-  alsoRead: (cluster: Cluster, journal: readonly JournalObject[]) => Promise<void>,
-): Promise<boolean> {
-  const { settings, storeAddress, report, signal } = context;
-  const probe = await probeHost(context);
-  if (probe.obstacle !== undefined) report.warn(`this host cannot take a backup: ${probe.obstacle.message}`);
-  const healthPolicy = toUnitPolicy(context);
-  const outageState = openLocalNotifierState(context, 'failure');
-  const previousOutage = (await outageState.load())?.list;
-  const notifyOfOutage = (list: ProblemList, rank: number): Promise<boolean> => {
-    // An outage stays open while the backups catch up, but no further host begins to report it then.
-    const isSilent = hasOngoingOutage(list)
-      ? defersToOtherHost(rank, list)
-      : rank > 0 && list.problems.length > 0;
-    const channels = settings.channels.filter(({ format }) =>
-      format === 'heartbeat' ? hasOngoingOutage(list) : !isSilent,
-    );
-    return sendNotifications(context, outageState, list, channels);
-  };
-  const notifyOfProblems = async (cluster: Cluster, name: string): Promise<boolean> => {
-    const sharedState = await openSharedNotifierState(context, cluster);
-    const previous = mergeLists(previousOutage, (await sharedState.load())?.list, cluster.store.storage.url);
-    const { problemList: list, journal } = await assessCluster(context, cluster, probe, {
-      ...healthPolicy,
-      cluster: name,
-      previous,
-    });
-    await alsoRead(cluster, journal);
-    for (const { cause } of list.problems) report.warn(cause);
-    const outageIds = new Set(list.problems.filter(isOutage).map(({ id }) => id));
-    const outage = list.problems.filter(({ id, causedBy }) => outageIds.has(causedBy ?? id));
-    const isOutageDelivered = await notifyOfOutage({ ...list, problems: outage, pending: [] }, probe.rank);
-    // The consequences of the outage stay in this list. They fail the heartbeat, but are no incidents of their own.
-    const problems = list.problems.filter((problem) => !isOutage(problem));
-    const channels = settings.channels.filter(
-      ({ format }) => format !== 'heartbeat' || !hasOngoingOutage(list),
-    );
-    return (
-      (await sendNotifications(context, sharedState, { ...list, problems }, channels)) && isOutageDelivered
-    );
-  };
-  try {
-    return await withClusterInStore(context, notifyOfProblems);
-  } catch (error) {
-    if (!isKlosetError(error) || signal.aborted) throw error;
-    const { code, message, advice } = error;
-    const list = listProblemsOfUnavailableStore(
-      redactUrl(storeAddress),
-      { code, message: `${settings.name} cannot use it: ${message}`, advice },
-      { ...healthPolicy, previous: previousOutage },
-    );
-    // Any other error, such as a wrong key, may concern only this host.
-    await notifyOfOutage(list, isStorageError(error) ? probe.rank : 0);
-    throw error;
-  }
+  cluster: Cluster,
+  { name, probe, isStandby, notifierRecord }: MonitoringOptions,
+): Promise<MonitoringOutcome> {
+  const sharedState = openSharedNotifierState(context, cluster, notifierRecord);
+  const previous = mergeLists(
+    await readLocalProblems(context),
+    (await sharedState.load())?.list,
+    cluster.store.storage.url,
+  );
+  const { problemList: list, journal } = await assessCluster(context, cluster, probe, {
+    ...toUnitPolicy(context),
+    cluster: name,
+    previous,
+    isStandby,
+  });
+  const request = await findOpenBackupRequest(cluster, journal);
+  for (const { cause } of list.problems) context.report.warn(cause);
+  const outageIds = new Set(list.problems.filter(isOutage).map(({ id }) => id));
+  const outage = list.problems.filter(({ id, causedBy }) => outageIds.has(causedBy ?? id));
+  const isOutageDelivered = await notifyOfOutage(context, { ...list, problems: outage, pending: [] });
+  // The consequences of the outage stay in this list. They fail the heartbeat, but are no incidents of their own.
+  const problems = list.problems.filter((problem) => !isOutage(problem));
+  const channels = context.settings.channels.filter(
+    ({ format }) => format !== 'heartbeat' || !hasOngoingOutage(list),
+  );
+  const isDelivered = await sendNotifications(context, sharedState, { ...list, problems }, channels);
+  return { hasSucceeded: isDelivered && isOutageDelivered, request };
+}
+
+export async function reportUnusableStore(
+  context: UnitContext,
+  { code, message, advice }: KlosetError,
+): Promise<void> {
+  const list = listProblemsOfUnavailableStore(
+    redactUrl(context.storeAddress),
+    { code, message: `${context.settings.name} cannot use it: ${message}`, advice },
+    { ...toUnitPolicy(context), previous: await readLocalProblems(context) },
+  );
+  await notifyOfOutage(context, list);
+}
+
+/** Whether this host has reported a failure of its own, whose end no other host can report. */
+export async function hasOpenFailure(context: UnitContext): Promise<boolean> {
+  return ((await readLocalProblems(context))?.problems.length ?? 0) > 0;
+}
+
+async function readLocalProblems(context: UnitContext): Promise<ProblemList | undefined> {
+  return (await openLocalNotifierState(context, 'failure').load())?.list;
+}
+
+function notifyOfOutage(context: UnitContext, list: ProblemList): Promise<boolean> {
+  const channels = context.settings.channels.filter(
+    ({ format }) => format !== 'heartbeat' || hasOngoingOutage(list),
+  );
+  return sendNotifications(context, openLocalNotifierState(context, 'failure'), list, channels);
 }
 
 function toUnitPolicy({ readStatusOptions }: UnitContext): StatusOptions {
@@ -107,7 +119,7 @@ async function assessCluster(
   context: UnitContext,
   cluster: Cluster,
   probe: HostProbe,
-  options: StatusOptions & { readonly cluster: string },
+  options: Parameters<typeof readStatusOnHost>[2],
 ): Promise<MonitoredStatus> {
   const file = openStateFile(context, `reading-${cluster.id}`);
   const status = await readStatusOnHost(cluster, file, options);
@@ -140,7 +152,7 @@ function hasOngoingOutage({ problems }: ProblemList): boolean {
   return problems.some((problem) => isOutage(problem) && problem.endedAt === undefined);
 }
 
-/** Whether a task has failed because of an outage of the store that this host's status unit sees too, and reports. */
+/** Whether a task has failed because of an outage of the store that this host's monitoring sees too, and reports. */
 export async function isReportedAsOutage(context: UnitContext, errorCode: string): Promise<boolean> {
   if (errorCode === 'storage.unreachable') return true;
   if (!errorCode.startsWith('storage.')) return false;
@@ -165,17 +177,8 @@ export async function notifyChannelsOfUnitOutcome(
     now: new Date(),
     previous: previousProblems,
   });
-  const isSilent =
-    failure?.clusters[0]?.lastFailure?.code.startsWith('storage.') === true &&
-    defersToOtherHost((await probeHost(context)).rank, problemList);
-  const channels = context.settings.channels.filter(({ format }) => !isSilent && format !== 'heartbeat');
+  const channels = context.settings.channels.filter(({ format }) => format !== 'heartbeat');
   return sendNotifications(context, stateStore, problemList, channels);
-}
-
-function defersToOtherHost(rank: number, { problems, time }: ProblemList): boolean {
-  const isYoung = ({ since, causedBy }: Problem): boolean =>
-    causedBy !== undefined || Date.parse(time) - Date.parse(since) < rank * RANK_DELAY_MS;
-  return rank > 0 && problems.every(isYoung);
 }
 
 function sendNotifications(

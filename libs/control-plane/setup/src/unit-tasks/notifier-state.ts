@@ -1,6 +1,6 @@
 /* Where a host's units remember which notifications they have sent. */
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
-import { type Cluster, readMonitoringRecord, writeMonitoringRecord } from '@etcd-kloset/kloset';
+import { type Cluster, writeMonitoringRecord } from '@etcd-kloset/kloset';
 import { type NotifierState, type NotifierStateStore } from '@etcd-kloset/notify';
 import { openStateFile } from './state-files.ts';
 import { type UnitContext } from './unit-context.ts';
@@ -9,12 +9,13 @@ import { type UnitContext } from './unit-context.ts';
  * Opens the notification state that the hosts share in the store. A local copy prevents repeated notifications while
  * the store rejects writes. Of the two, the state with the higher `revision` is used.
  */
-export async function openSharedNotifierState(
+export function openSharedNotifierState(
   context: UnitContext,
   cluster: Cluster,
-): Promise<NotifierStateStore> {
+  record: unknown,
+): NotifierStateStore {
   const localStateStore = openLocalNotifierState(context, `cluster-${cluster.id}`);
-  const sharedState = parseNotifierState(await readMonitoringRecord(cluster, 'notified'));
+  const sharedState = parseNotifierState(record);
   let sharedStateVersion = sharedState?.revision ?? 0;
   return {
     async load() {

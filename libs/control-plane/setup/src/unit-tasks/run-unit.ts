@@ -2,25 +2,30 @@
  * The tasks of the systemd units that `setup` installs. Every host of a cluster has the same units, which read the
  * store to see what work is still due.
  */
-import { type Evidence, recordBackupFailure } from '@etcd-kloset/health';
-import { findNewestSnapshot } from '@etcd-kloset/kloset';
+import { type Evidence, recordBackupFailure, withdrawReadiness } from '@etcd-kloset/health';
+import { findNewestSnapshot, updateMonitoringRecord } from '@etcd-kloset/kloset';
 import { Channel } from '@etcd-kloset/notify';
 import { redactUrl } from '@etcd-kloset/storage';
-import { type BackupRequest, findOpenBackupRequest, toTaskFailure } from '@etcd-kloset/tasks';
+import { toTaskFailure } from '@etcd-kloset/tasks';
 import { toChannelSettings } from '../host-settings.ts';
 import { probeStorePermissions } from '../probe-permissions.ts';
 import { backUpIfDue, takeRequestedBackup } from './backups.ts';
 import { type FailedTask, runDueMaintenance } from './maintenance.ts';
-import { isReportedAsOutage, notifyChannelsOfUnitOutcome, runMonitoringRound } from './notifications.ts';
-import { followOrStandBy } from './standby.ts';
+import { isReportedAsOutage, notifyChannelsOfUnitOutcome } from './notifications.ts';
+import { HostRounds } from './host-rounds.ts';
+import { runHostService } from './host-service.ts';
+import { parseRoster, removeHost, ROSTER_TOPIC } from './roster.ts';
+import { testJoin } from './test-join.ts';
 import { readEtcdClusterId, type UnitContext, withClusterInStore } from './unit-context.ts';
 
 /** Each task resolves to whether it has succeeded. */
 export const UNIT_TASKS: ReadonlyMap<string, (context: UnitContext) => Promise<boolean>> = new Map([
   ['backup', backUp],
-  ['follow', followOrStandBy],
+  ['follow', runHostService],
   ['status', monitorAndAnswerRequests],
   ['maintenance', maintainStore],
+  ['leave', leaveRoster],
+  ['test-join', testJoin],
   ['test-access', testAccess],
   ['test-notification', sendTestNotifications],
 ]);
@@ -35,7 +40,7 @@ async function backUp(context: UnitContext): Promise<boolean> {
     ],
     stores: [],
   };
-  // The status unit reports an outage of the store and every stored failure, once for all hosts.
+  // Monitoring reports an outage of the store and every stored failure.
   if (failure !== undefined && (await isReportedAsOutage(context, failure.code))) return false;
   const storeError =
     lastFailure &&
@@ -50,7 +55,7 @@ async function backUp(context: UnitContext): Promise<boolean> {
 
 async function maintainStore(context: UnitContext): Promise<boolean> {
   const failedTasks = await runDueMaintenance(context);
-  // The status unit reports these failures, but only an etcd member has one.
+  // Monitoring reports these failures, but it runs only on the cluster's hosts.
   const unreported: FailedTask[] = [];
   for (const task of failedTasks)
     if (
@@ -66,14 +71,21 @@ async function maintainStore(context: UnitContext): Promise<boolean> {
   return failedTasks.length === 0;
 }
 
-/** Requests are found during the round, which lists the journal anyway. The backup follows the notifications. */
 async function monitorAndAnswerRequests(context: UnitContext): Promise<boolean> {
-  let request: BackupRequest | undefined;
-  const areChannelsUpToDate = await runMonitoringRound(context, async (cluster, journal) => {
-    request = await findOpenBackupRequest(cluster, journal);
-  });
+  const { hasSucceeded, request } = await new HostRounds(context).run({ canFollow: false });
   if (request !== undefined) await takeRequestedBackup(context, request);
-  return areChannelsUpToDate;
+  return hasSucceeded;
+}
+
+/** Resolves the outage that this host has reported, and tells the other hosts that its installation is gone. */
+async function leaveRoster(context: UnitContext): Promise<boolean> {
+  const host = context.settings.name;
+  await notifyChannelsOfUnitOutcome(context, undefined);
+  await withClusterInStore(context, async (cluster) => {
+    await updateMonitoringRecord(cluster, ROSTER_TOPIC, (record) => removeHost(parseRoster(record), host));
+    await withdrawReadiness(cluster, host, new Date());
+  });
+  return true;
 }
 
 /** Tests that this host reaches etcd and can use the store. It prints, as JSON, whether the host can delete. */

@@ -43,6 +43,8 @@ export interface UnitContext {
   readonly readStatusOptions: (now: Date) => StatusOptions;
   readonly readMaintenanceOptions: () => MaintenanceOptions;
   readonly readEtcdConnection: () => Promise<EtcdConnection>;
+  /** Runs the key command again, if there is one and its keys are some minutes old. */
+  readonly renewKeys: () => Promise<void>;
   readonly withStore: <Result>(
     access: StoreAccess,
     work: (store: Store, ring: KeyRing) => Promise<Result>,
@@ -61,10 +63,7 @@ export interface UnitContext {
   readonly replicate: ((clusterName: string | undefined) => Promise<boolean>) | undefined;
 }
 
-/**
- * Storage errors are retried only briefly, because the unit soon tries again, and one host's monitoring round must end
- * before the next host's round.
- */
+/** Storage errors are retried only briefly, because the next round follows within a minute. */
 const RETRY_TIMEOUT_MS = 20_000;
 
 /** Opens the cluster's part of the store for a short lookup. */

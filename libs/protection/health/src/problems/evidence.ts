@@ -75,6 +75,15 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly hostFilesProblem?: HostFilesProblem | undefined;
 }
 
+export const MEMBER_FAULTS = ['down', 'not-installed', 'departed'] as const;
+
+/** A difference between etcd's working members and the hosts that have an installation. */
+export interface MemberFault {
+  readonly host: string;
+  readonly memberId: string;
+  readonly fault: (typeof MEMBER_FAULTS)[number];
+}
+
 /** What the hosts of `setup` have found out about their next backup. */
 export interface Readiness {
   /** Why some hosts cannot back up. The host first found that at `since`, and last confirmed it at `at`. */
@@ -85,6 +94,7 @@ export interface Readiness {
   })[];
   /** The hosts that can back up instead. */
   readonly readyHosts: readonly string[];
+  readonly members?: readonly (MemberFault & { readonly since: string; readonly at: string })[] | undefined;
   readonly alarms?: { readonly types: readonly string[]; readonly at: string } | undefined;
 }
 

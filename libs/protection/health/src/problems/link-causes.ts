@@ -26,7 +26,6 @@ interface LinkOptions {
 
 /** The least time that backups have to catch up after an outage. */
 const CATCH_UP_MS = 15 * 60_000;
-const FAILURES_OF_ONE_HOST = ['backup.failed', 'backup.unverified', 'change-log.gap'];
 
 /**
  * Sets `causedBy`, and drops the outages that are over and have no consequences left.
@@ -92,10 +91,9 @@ function isPossibleCauseOf(
   const cluster = clustersByName.get(problem.clusters[0] ?? '');
   if (!PROBLEM_KINDS[cause.code].explains?.includes(problem.code) || !affects(cause, candidate, cluster))
     return false;
-  // While another host can back up, a blocked host does not explain why the cluster has fallen behind.
+  // While another host can back up, a blocked host explains no other problem.
   const isTakenOver = cause.code === 'backup.blocked' && cause.severity === 'warning';
-  if (isTakenOver && previousProblem?.causedBy !== cause.id && !FAILURES_OF_ONE_HOST.includes(problem.code))
-    return false;
+  if (isTakenOver && previousProblem?.causedBy !== cause.id) return false;
   if (cause.endedAt === undefined) return true;
   const outageEndedAtMs = Date.parse(cause.endedAt);
   // An outage does not explain a backup failure or a missing worker that occurs after the outage has ended.

@@ -14,7 +14,7 @@ import { findServiceProblems, findStoreProblems } from './installation-findings.
 import { type Candidate, linkProblemsToCauses } from './link-causes.ts';
 import { PROBLEM_CODES, PROBLEM_KINDS, type ProblemCode, SEVERITIES } from './problem-kinds.ts';
 import { type Finding, type Problem, type ProblemList, type UnconfirmedCluster } from './problem.ts';
-import { computeObstacleSettleMs } from './readiness-findings.ts';
+import { READINESS_SETTLE_MS } from './readiness-findings.ts';
 
 export interface ListOptions {
   readonly now: Date;
@@ -148,6 +148,12 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
  * exists, for at most this multiple of `settleMs`.
  */
 const GAP_SETTLING_TIMES = 10;
+const FINDINGS_OF_HOSTS: readonly ProblemCode[] = [
+  'backup.blocked',
+  'etcd.member-down',
+  'host.not-installed',
+  'host.departed',
+];
 
 function isTooRecentToReport(
   { code, since }: Problem,
@@ -155,7 +161,7 @@ function isTooRecentToReport(
   nowMs: number,
   settleMs: number,
 ): boolean {
-  if (code === 'backup.blocked') return nowMs - Date.parse(since) < computeObstacleSettleMs(cluster);
+  if (FINDINGS_OF_HOSTS.includes(code)) return nowMs - Date.parse(since) < READINESS_SETTLE_MS;
   const isGapAwaitingSnapshot = code === 'change-log.gap' && (cluster?.backups?.latest?.time ?? '') < since;
   const waitMs = isGapAwaitingSnapshot ? GAP_SETTLING_TIMES * settleMs : settleMs;
   return PROBLEM_KINDS[code].settles === true && nowMs - Date.parse(since) < waitMs;

@@ -139,6 +139,11 @@ export const PROBLEM_KINDS = {
   'restore.stuck': defineProblemKind('error', 'Restore stuck', []),
   'restore.refused': defineProblemKind('warning', 'Restore refused', []),
   'backup.unverified': defineProblemKind('warning', 'Backup unverified', ['backup.unproven']),
+  'etcd.member-down': defineProblemKind('warning', 'etcd member down', ['backup.failed'], {
+    family: 'backup.blocked',
+  }),
+  'host.not-installed': defineProblemKind('warning', 'Host has no installation', []),
+  'host.departed': defineProblemKind('warning', 'Host has left the cluster', []),
   'etcd.near-quota': defineProblemKind('warning', 'Database near its quota', []),
   'etcd.v2-keys': defineProblemKind('warning', 'Keys of the v2 API are not backed up', []),
   'certificate.expiring': defineProblemKind('warning', 'Client certificate expires', []),

@@ -1,4 +1,5 @@
 /* The rules for what a cluster's hosts have found out about their next backup. */
+import { suggestCommand } from '@etcd-kloset/errors';
 import { SKEW_MS } from '@etcd-kloset/kloset';
 import { MINUTE_MS } from '@etcd-kloset/timing';
 import { type ClusterEvidence, type Readiness } from './evidence.ts';
@@ -6,6 +7,14 @@ import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
 /** A finding that its host has not repeated expires, because the host may have been removed. */
 export const READINESS_LIFETIME_MS = 90 * MINUTE_MS;
+
+/**
+ * How long a finding must last to be reported. Every host has a round each minute, so by then a ready host has taken
+ * over, and a host whose etcd only restarted has withdrawn its finding.
+ */
+export const READINESS_SETTLE_MS = 2.5 * MINUTE_MS;
+
+type Obstacle = Readiness['obstacles'][number];
 
 /** Omits the expired findings, and alarms from before the newest snapshot, which records the alarms itself. */
 export function selectCurrentReadiness(
@@ -16,31 +25,46 @@ export function selectCurrentReadiness(
   const isCurrent = (time: string): boolean =>
     Date.parse(time) > +now - READINESS_LIFETIME_MS && Date.parse(time) <= +now + SKEW_MS;
   const { alarms, readyHosts = [] } = stored ?? {};
+  const members = stored?.members?.filter(({ at }) => isCurrent(at)) ?? [];
   const obstacles = stored?.obstacles.filter(({ since, at }) => since <= at && isCurrent(at)) ?? [];
   return {
     obstacles,
     readyHosts: obstacles.length === 0 ? [] : readyHosts,
+    members,
     alarms: alarms && isCurrent(alarms.at) && alarms.at > snapshotTime ? alarms : undefined,
   };
 }
 
 /**
- * How long an obstacle must last to be reported. One host runs in each minute, so by then the other hosts have said
- * whether they are ready, and a host whose etcd only restarted has withdrawn its finding.
+ * While no host is ready, the hosts that failed last, and together, have one problem. Every other blocked host has a
+ * problem of its own, so that it hides no later one.
+ *
+ * @returns the obstacles, newest first, and the hosts that can still back up
  */
-export function computeObstacleSettleMs(cluster: ClusterEvidence | undefined): number {
-  return (Math.min(Math.max(3, cluster?.policy.hostCount ?? 0), 9) + 0.5) * MINUTE_MS;
+export function groupObstacles({ obstacles, readyHosts, members = [] }: Readiness): {
+  readonly common: readonly Obstacle[];
+  readonly separate: readonly Obstacle[];
+  readonly readyHosts: readonly string[];
+} {
+  const findFault = (host: string): string | undefined => members.find((each) => each.host === host)?.fault;
+  const remainingHosts = readyHosts.filter((host) => findFault(host) === undefined);
+  const sorted = obstacles
+    .filter(({ host }) => findFault(host) !== 'departed')
+    .sort((a, b) => Date.parse(b.since) - Date.parse(a.since));
+  const { common = [], separate = [] } = Object.groupBy(sorted, ({ since }) =>
+    remainingHosts.length === 0 && Date.parse(sorted[0]!.since) - Date.parse(since) < READINESS_SETTLE_MS
+      ? 'common'
+      : 'separate',
+  );
+  return { common, separate, readyHosts: remainingHosts };
 }
 
 export function* findReadinessProblems(
   { readiness, backups }: ClusterEvidence,
   now: Date,
 ): Generator<Finding> {
-  const { obstacles, readyHosts, alarms } = selectCurrentReadiness(
-    readiness,
-    backups?.latest?.time ?? '',
-    now,
-  );
+  const current = selectCurrentReadiness(readiness, backups?.latest?.time ?? '', now);
+  const { alarms, members = [] } = current;
   if (alarms !== undefined)
     yield {
       code: 'etcd.alarm',
@@ -48,16 +72,63 @@ export function* findReadinessProblems(
       cause: `etcd has raised ${alarms.types.join(' and ')}.`,
       remedy: 'Fix the cause, and run `etcdctl alarm disarm`.',
     };
-  const [oldest] = obstacles.toSorted((a, b) => Date.parse(a.since) - Date.parse(b.since));
-  if (oldest === undefined) return;
-  const hasBackupSince = obstacles.every(({ at }) => at < (backups?.restorable?.time ?? ''));
-  const hosts = formatTruncatedList(obstacles.map(({ host }) => host));
+  const { common, separate, readyHosts } = groupObstacles(current);
+  if (common.length > 0) {
+    const hasBackupSince = common.every(({ at }) => at < (backups?.restorable?.time ?? ''));
+    yield { ...buildBlockedFinding(common, []), severity: hasBackupSince ? 'warning' : 'critical' };
+  }
+  for (const obstacle of separate) {
+    // If the host's member is down, that finding follows with the same subject, and replaces this one.
+    const subject = obstacle.code.startsWith('etcd.') ? obstacle.host : `${obstacle.host}/local`;
+    yield { ...buildBlockedFinding([obstacle], readyHosts), severity: 'warning', subject };
+  }
+  yield* members.map(buildMemberFinding);
+}
+
+function buildBlockedFinding(obstacles: readonly Obstacle[], readyHosts: readonly string[]): Finding {
+  const { host, since, message, advice } = obstacles.at(-1)!;
+  const hosts = formatTruncatedList(obstacles.map((each) => each.host).sort());
   const takeover = readyHosts.length === 0 ? '' : `, but ${formatTruncatedList(readyHosts)} can`;
-  yield {
+  return {
     code: 'backup.blocked',
-    severity: readyHosts.length > 0 || hasBackupSince ? 'warning' : 'critical',
-    since: oldest.since,
-    cause: `${hosts} cannot take a backup${takeover}. ${oldest.host} reports: ${asSentence(oldest.message)}`,
-    remedy: oldest.advice ?? `Read the log of etcd-kloset-status.service on ${oldest.host}.`,
+    since,
+    cause: `${hosts} cannot take a backup${takeover}. ${host} reports: ${asSentence(message)}`,
+    remedy: advice ?? `Read the log of etcd-follow.service on ${host}.`,
   };
+}
+
+function buildMemberFinding({
+  host,
+  memberId,
+  fault,
+  since,
+}: NonNullable<Readiness['members']>[number]): Finding {
+  const place = { subject: host, since };
+  const acknowledgement = `${fault}/${memberId}`;
+  const acknowledge = suggestCommand('status', [], { acknowledge: true });
+  switch (fault) {
+    case 'down':
+      return {
+        ...place,
+        code: 'etcd.member-down',
+        cause: `The etcd member ${host} does not answer.`,
+        remedy: `Start its host and etcd. If the host is permanently lost, run \`etcdctl member remove ${memberId}\`.`,
+      };
+    case 'not-installed':
+      return {
+        ...place,
+        code: 'host.not-installed',
+        cause: `${host} has no installation, so it cannot take over the backups.`,
+        remedy: `Run \`${suggestCommand('setup', [], { join: 'FILE' })}\` on that host, or add it to --ssh of \`setup\`. To leave it out, run \`${acknowledge}\`.`,
+        acknowledgement,
+      };
+    case 'departed':
+      return {
+        ...place,
+        code: 'host.departed',
+        cause: `${host} has left the cluster, and may still have the keys and the credentials of the store.`,
+        remedy: `Unless it will rejoin, run \`${suggestCommand('setup', [], { remove: true })}\` on that host. If the machine was deleted, this warning ends after a day, or with \`${acknowledge}\`.`,
+        acknowledgement,
+      };
+  }
 }

@@ -52,7 +52,7 @@ async function isNewestMonitoringRecord(
   try {
     if (await exists(nextNumber)) return false;
     // Without a lock, the next record may have been deleted already. Its predecessor is then gone too.
-    return nextNumber === 1 || storage.lock?.requestedTerms !== undefined || (await exists(nextNumber - 1));
+    return storage.lock?.requestedTerms !== undefined || (await exists(nextNumber - 1));
   } catch (error) {
     if (!isObjectError(error)) throw error;
     return false;
@@ -63,7 +63,9 @@ async function isNewestMonitoringRecord(
 export function createMonitoringRecordPoller(topic: MonitoringTopic): (cluster: Cluster) => Promise<unknown> {
   let known: { readonly ids: readonly string[]; readonly content: unknown } | undefined;
   return async (cluster) => {
-    if (known?.content === undefined || !(await isNewestMonitoringRecord(cluster, topic, known.ids))) {
+    // A record that could not be read is tried again, because the key may have been renewed.
+    const isUnreadable = known?.content === undefined && known?.ids.length !== 0;
+    if (known === undefined || isUnreadable || !(await isNewestMonitoringRecord(cluster, topic, known.ids))) {
       const ids = await listRecordIds(cluster, topic);
       known = { ids, content: await readNewestIntactRecord(cluster, ids) };
     }

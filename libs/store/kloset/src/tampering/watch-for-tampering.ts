@@ -70,7 +70,7 @@ type Sample = keyof typeof SAMPLES;
 
 /** A monitor notices changes to the newest objects by itself. Between its complete readings, it takes only these samples. */
 const PERIODIC_SAMPLES: readonly Sample[] = ['oldestSnapshots', 'oldestSegments'];
-/** This is no whole number of minutes, so that the samples rotate among hosts that take turns every minute. */
+/** With a round every minute, a monitor notices a changed sample within five minutes. */
 const SAMPLE_PERIOD_MS = 230_000;
 
 /** Takes the periodic samples if they have become due since the previous round. @throws StorageError */

@@ -1,0 +1,77 @@
+/* A join file has the configuration of an installed host, from which a new host installs itself. It is a stored format. */
+import { existsSync } from 'node:fs';
+import { rename, rm, writeFile } from 'node:fs/promises';
+import { describeError, UsageError } from '@etcd-kloset/errors';
+import { CONFIG_FILES, parseEnvironmentFile } from '@etcd-kloset/hosts';
+import { readSecretFile } from '@etcd-kloset/kloset';
+import { detectStorageKind } from '@etcd-kloset/storage/backends';
+import * as z from 'zod';
+import { SetupError } from './errors.ts';
+import { parseHostSettings } from './host-settings.ts';
+import { type Host } from './hosts.ts';
+import { isManagedFileName } from './inspect-host.ts';
+import { type Session } from './session.ts';
+
+const FORMAT = 'etcd-kloset-join/1';
+
+const joinFileSchema = z.object({
+  format: z.literal(FORMAT),
+  etcdClusterId: z.string(),
+  files: z
+    .record(z.string().refine(isManagedFileName), z.string())
+    .refine((files) => parseHostSettings(files[CONFIG_FILES.settings])?.role === 'member')
+    .refine((files) => 'ETCD_KLOSET_STORE' in parseEnvironmentFile(files[CONFIG_FILES.variables] ?? '')),
+});
+
+export type JoinFile = z.output<typeof joinFileSchema>;
+
+/** Saves the configuration of the first host that has an installation. */
+export async function writeJoinFile(
+  { options, report }: Session,
+  hosts: readonly Host[],
+  file: string,
+): Promise<0> {
+  const host = hosts.find(({ settings }) => settings?.role === 'member');
+  if (host === undefined)
+    throw new SetupError('setup.not-installed', 'none of these hosts backs up a cluster', {
+      advice: 'Run `etcd-kloset setup` first, or name an installed host with --ssh.',
+    });
+  if (detectStorageKind(host.variables['ETCD_KLOSET_STORE'] ?? '') === 'local')
+    report.warn('the store is a folder, so a new host must mount it at the same path');
+  const { clusterId } = await host.operations.inspectMember({ selector: options.member });
+  const content: JoinFile = { format: FORMAT, etcdClusterId: clusterId, files: host.files };
+  // Only an earlier join file is replaced, so that a wrong name cannot destroy the owner key.
+  if (existsSync(file))
+    await readJoinFile(file, () => undefined).catch(() => {
+      throw new UsageError(`${file} exists, and is not a join file.`, 'Choose another name.');
+    });
+  const temporaryFile = `${file}.${process.pid}.new`;
+  try {
+    await writeFile(temporaryFile, `${JSON.stringify(content, undefined, 2)}\n`, { mode: 0o600, flag: 'wx' });
+    await rename(temporaryFile, file);
+  } catch (error) {
+    await rm(temporaryFile, { force: true });
+    throw new UsageError(`${file} cannot be written: ${describeError(error)}`, 'Choose another folder.');
+  }
+  // --json: with --write-join-file
+  report.done(
+    { joinFile: file, host: host.name },
+    () =>
+      `wrote ${file} from the installation of ${host.name}. It has the hosts' keys and credentials, so keep it secret.`,
+  );
+  return 0;
+}
+
+/** @throws UsageError, whose message never quotes the file */
+export async function readJoinFile(file: string, warn: (sentence: string) => void): Promise<JoinFile> {
+  const { text, warnings } = await readSecretFile(file, 'join file');
+  warnings.forEach((warning) => warn(warning));
+  try {
+    return joinFileSchema.parse(JSON.parse(text));
+  } catch {
+    throw new UsageError(
+      `${file} is not a complete join file.`,
+      'Create one with `etcd-kloset setup --write-join-file FILE`, and copy it unchanged.',
+    );
+  }
+}

@@ -1,0 +1,135 @@
+/* Installs hosts from a join file. It asks nothing, needs no other host, and changes neither the policy nor any backup. */
+import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
+import { CONFIG_FILES, parseEnvironmentFile, updateEnvironmentFile } from '@etcd-kloset/hosts';
+import { formatChecks, hasFailed } from '@etcd-kloset/recover';
+import { pollUntil } from '@etcd-kloset/timing';
+import { checkUnits, type SetupCheck, toFailedCheck } from './check-hosts.ts';
+import { SetupError } from './errors.ts';
+import { buildUnitFiles } from './host-files.ts';
+import { formatHostSettings, type HostSettings, parseHostSettings } from './host-settings.ts';
+import { type Host, requireNoForeignUnits, requireSupportedSystemd } from './hosts.ts';
+import { type ClusterMember } from './inspect-host.ts';
+import { RUN_AGAIN } from './install.ts';
+import { type JoinFile } from './join-file.ts';
+import { type HostFiles } from './pending-installation.ts';
+import { hasStoreConfigured } from './plan.ts';
+import { type Session } from './session.ts';
+import { runTestTask } from './trial.ts';
+import { type JoinTest } from './unit-tasks/test-join.ts';
+import { getUnitNameToEnable, listTasks, serviceName } from './units.ts';
+
+/** A provisioning script may reach this command while the new member is still starting. */
+const MEMBER_TIMEOUT_MS = 180_000;
+
+export async function joinHosts(
+  session: Session,
+  hosts: readonly Host[],
+  joinFile: JoinFile,
+): Promise<0 | 1> {
+  const { report } = session;
+  requireNoForeignUnits(hosts);
+  await requireSupportedSystemd(session, hosts);
+  report.adviseOnFailure(() => `No host was changed. ${RUN_AGAIN}`);
+  const filesByHost = new Map<Host, HostFiles>();
+  for (const host of hosts) filesByHost.set(host, await planAndTest(session, host, joinFile));
+  report.adviseOnFailure(() => `The setup is not complete. ${RUN_AGAIN}`);
+  const checks: SetupCheck[] = [];
+  for (const [host, files] of filesByHost) checks.push(...(await installAndStart(host, files)));
+  const names = hosts.map(({ name }) => name);
+  const hasPassed = !checks.some(hasFailed);
+  const verdict = hasPassed
+    ? `${formatNameList(names)} can take over the backups.`
+    : 'The units are installed, and begin to work once the cause is corrected.';
+  // --json: with --join
+  report.answer({ ok: hasPassed, hosts: names, checks }, () => `${formatChecks(checks)}\n\n${verdict}`);
+  return hasPassed ? 0 : 1;
+}
+
+async function planAndTest(
+  session: Session,
+  host: Host,
+  { files, etcdClusterId }: JoinFile,
+): Promise<HostFiles> {
+  const template = parseEnvironmentFile(files[CONFIG_FILES.variables]!);
+  const isDifferent = (name: string): boolean => (host.variables[name] ?? template[name]) !== template[name];
+  if (isDifferent('ETCD_KLOSET_STORE_ID') || isDifferent('ETCD_KLOSET_CLUSTER'))
+    throw new SetupError(
+      'setup.conflict',
+      `${host.name} backs up to another store or under another name than the join file has`,
+      {
+        advice: 'To replace that installation, run `etcd-kloset setup --remove` on the host first.',
+      },
+    );
+  const foreignNames = await host.operations.listForeignVariables(template);
+  const sharedText = updateEnvironmentFile(
+    files[CONFIG_FILES.variables]!,
+    Object.fromEntries(foreignNames.map((name) => [name, host.variables[name]])),
+  );
+  const member = await waitForMember(session, host, sharedText);
+  const shared = parseHostSettings(files[CONFIG_FILES.settings])!;
+  const settings: HostSettings = {
+    ...shared,
+    name: member.name,
+    program: host.program.path,
+    ...(member.isApiServerOnly === true && {
+      apiServers: [...new Set([...(shared.apiServers ?? []), member.name])],
+    }),
+  };
+  const config = {
+    ...Object.fromEntries(Object.entries(files).filter(([name]) => name !== CONFIG_FILES.variables)),
+    [CONFIG_FILES.settings]: formatHostSettings(settings),
+    [CONFIG_FILES.variables]: updateEnvironmentFile(sharedText, member.variables),
+  };
+  session.report.note(`testing the settings on ${host.name}`);
+  const test = JSON.parse(await runTestTask(host, config, 'test-join')) as JoinTest;
+  // A recovery changes the id, so the store decides. Nobody repeats the command on a new host, so the file's id applies during an outage.
+  const isSameCluster = member.clusterId === (test.etcdClusterId ?? etcdClusterId);
+  if (test.outage !== undefined && (hasStoreConfigured(host) || !isSameCluster))
+    throw new SetupError('setup.host-failed', `${host.name} cannot reach the store: ${test.outage}`);
+  if (!isSameCluster)
+    throw new SetupError(
+      'setup.conflict',
+      `${host.name} belongs to another etcd cluster than the backups of this join file`,
+      {
+        advice:
+          "Use this cluster's own join file. After a recovery onto new hosts, run the `setup` command of the recovery sheet once.",
+      },
+    );
+  return { config, ...buildUnitFiles(settings, template['ETCD_KLOSET_STORE']!, session.archive) };
+}
+
+function waitForMember(
+  { options, report, signal }: Session,
+  { operations }: Host,
+  environmentText: string,
+): Promise<ClusterMember> {
+  const request = { selector: options.member, variables: parseEnvironmentFile(environmentText) };
+  let lastError: unknown;
+  const inspect = (): Promise<ClusterMember | undefined> =>
+    operations.inspectMember(request).catch((error: unknown) => {
+      if (!isKlosetError(error) || !error.retryable) throw error;
+      if (lastError === undefined) report.note(`waiting for etcd: ${error.message}`);
+      lastError = error;
+      return undefined;
+    });
+  const onTimeout = (): never => {
+    throw lastError;
+  };
+  return pollUntil(inspect, { intervalMs: 3000, timeoutMs: MEMBER_TIMEOUT_MS, onTimeout, signal });
+}
+
+async function installAndStart(host: Host, files: HostFiles): Promise<SetupCheck[]> {
+  const { name, operations } = host;
+  await operations.install(files);
+  await operations.enableUnits(listTasks('member').map(getUnitNameToEnable));
+  await operations.commit();
+  const check = await operations.startUnit(serviceName('status')).then(
+    (): SetupCheck => ({
+      name: 'store',
+      status: 'passed',
+      detail: `${name} reaches etcd and the store, and has monitored the backups`,
+    }),
+    (error: unknown) => toFailedCheck('store', error),
+  );
+  return [check, await checkUnits(host, 'member')];
+}

@@ -1,0 +1,71 @@
+/* What the hosts of `setup` report while etcd's members change. The cluster campaign repeats this on real hosts. */
+import { renameSync } from 'node:fs';
+import path from 'node:path';
+import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { HostUnits } from './support/monitoring/host-units.ts';
+import { Installation, MINUTE_MS } from './support/monitoring/installation.ts';
+
+await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'three hosts', () => {
+  let site: Installation;
+  let units: HostUnits;
+  let hosts: [string, string, string];
+
+  async function monitorUntilSettled(names?: string[]): Promise<string[]> {
+    const early = await units.monitor(names);
+    await site.jump(3 * MINUTE_MS);
+    return [...early, ...(await units.monitor(names))];
+  }
+
+  beforeAll(async () => {
+    site = new Installation();
+    await site.start({ etcd: { members: 3 } });
+    units = await HostUnits.start(site);
+    hosts = units.names as typeof hosts;
+    // The tests stay within one hour, so that no snapshot becomes due.
+    await site.jump(61 * MINUTE_MS - (site.clock.now() % (60 * MINUTE_MS)));
+    await site.backUp();
+  });
+  afterAll(() => site.stop());
+
+  it('name a member without an installation until it has one', async () => {
+    expect(await monitorUntilSettled(hosts.slice(0, 2))).toEqual(['[WARNING] Host has no installation']);
+    expect((await units.run(hosts[0], ['status'])).stderr).toContain(`${hosts[2]} has no installation`);
+    expect(await units.monitor([hosts[2]])).toEqual(['[RESOLVED] Host has no installation']);
+  });
+
+  it("report a dead member although another host's problem is open", async () => {
+    units.variables[hosts[1]] = { ETCD_KLOSET_SPOOL_DIR: path.join(site.folder, 'absent') };
+    expect(await monitorUntilSettled()).toEqual(['[WARNING] Next backup would fail']);
+    await site.etcd.members[2]!.stop();
+    expect([await monitorUntilSettled(), units.lastPing]).toEqual([
+      ['[WARNING] etcd member down'],
+      'success',
+    ]);
+    units.setOnAll({});
+    expect(await units.monitor([hosts[1]])).toEqual(['[RESOLVED] Next backup would fail']);
+  });
+
+  it('do not fail a backup that is not due on the host of the dead member', async () => {
+    expect(await units.run(hosts[2], ['run-unit', 'backup'])).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('no backup is due') as string,
+    });
+  });
+
+  it('name a host that has left, which stays quiet even without the store', async () => {
+    await units.removeMember(hosts[2]);
+    expect(await monitorUntilSettled()).toEqual([
+      '[RESOLVED] etcd member down',
+      '[WARNING] Host has left the cluster',
+    ]);
+    const { folder } = site.store;
+    renameSync(folder, `${folder}-moved`);
+    expect([await units.monitor([hosts[2]]), units.lastPing]).toEqual([[], 'success']);
+    renameSync(`${folder}-moved`, folder);
+  });
+
+  it('end that warning when it is acknowledged', async () => {
+    await units.run(hosts[0], ['status', '--acknowledge']);
+    expect(await units.monitor([hosts[0]])).toEqual(['[RESOLVED] Host has left the cluster']);
+  });
+});
