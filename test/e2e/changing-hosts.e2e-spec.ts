@@ -27,10 +27,17 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'three hosts', 
   });
   afterAll(() => site.stop());
 
-  it('name a member without an installation until it has one', async () => {
+  it('name a member without an installation until it has one, even with the newer key of an overlap', async () => {
     expect(await monitorUntilSettled(hosts.slice(0, 2))).toEqual(['[WARNING] Host has no installation']);
     expect((await units.run(hosts[0], ['status'])).stderr).toContain(`${hosts[2]} has no installation`);
-    expect(await units.monitor([hosts[2]])).toEqual(['[RESOLVED] Host has no installation']);
+    const newKey = path.join(site.folder, 'new.key');
+    await site.command(['keys', 'rotate', '--overlap', '30d']);
+    await site.command(['keys', 'writer', '--output', newKey]);
+    await units.run(hosts[2], ['run-unit', 'status'], { ETCD_KLOSET_WRITER_KEY_FILE: newKey });
+    const messages = await monitorUntilSettled([hosts[0]]);
+    expect(messages.filter((title) => title.includes('installation'))).toEqual([
+      '[RESOLVED] Host has no installation',
+    ]);
   });
 
   it("report a dead member although another host's problem is open", async () => {

@@ -7,6 +7,7 @@ import {
   UNIT_TASKS,
   type UnitContext,
 } from '@etcd-kloset/setup';
+import { CliError } from '../cli-error.ts';
 import { checkOptions } from '../commands/check.ts';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { copyOptions } from '../commands/copy.ts';
@@ -34,6 +35,7 @@ type UnitInvocation = Invocation<typeof runUnitOptions>;
 
 /** The standby hosts judge the active one by its segments, so it must store them even while etcd is idle. */
 const MAX_HEARTBEAT_MS = 60_000;
+const KEY_TIMEOUT_MS = 20_000;
 const KEY_RENEWAL_MS = 3 * 60_000;
 
 export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
@@ -68,7 +70,16 @@ export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
     async renewKeys() {
       if (performance.now() - keysReadAt < KEY_RENEWAL_MS) return;
       // The new keys replace the old ones in memory, under the same names.
-      await withOptionsOf(invocation, keyOptions);
+      const timeout = AbortSignal.timeout(KEY_TIMEOUT_MS);
+      await withOptionsOf({ ...invocation, signal: AbortSignal.any([signal, timeout]) }, keyOptions).catch(
+        (error: unknown) => {
+          if (!timeout.aborted) throw error;
+          throw new CliError(
+            'keys.command-failed',
+            `the key command did not finish within ${KEY_TIMEOUT_MS / 1000} s`,
+          );
+        },
+      );
       keysReadAt = performance.now();
     },
     withStore: withUnitStore,

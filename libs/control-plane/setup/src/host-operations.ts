@@ -1,16 +1,10 @@
 /* Everything that `setup` can ask of a host. The local host is called directly, and the others through their agents. */
 import { rm, rmdir } from 'node:fs/promises';
 import path from 'node:path';
-import {
-  existsOnHost,
-  listHostFolder,
-  CONFIG_FILES,
-  CONFIG_FOLDER,
-  type Variables,
-} from '@etcd-kloset/hosts';
+import { existsOnHost, listHostFolder, CONFIG_FOLDER, type Variables } from '@etcd-kloset/hosts';
 import { createHostOperations, type HostContext, removeUploadedPrograms } from '@etcd-kloset/recover';
 import { LEFTOVER_NAME } from './file-changes.ts';
-import { parseHostSettings } from './host-settings.ts';
+import { announceRemoval } from './announce-removal.ts';
 import { inspectInstallation, inspectMember, listForeignVariables, readConfigFiles } from './inspect-host.ts';
 import { removeProgram } from './installed-program.ts';
 import { type HostFiles, PendingInstallation } from './pending-installation.ts';
@@ -67,18 +61,6 @@ export function createSetupOperations(context: HostContext) {
   };
 }
 
-/** The removal continues without the store, because the host's credentials may have been revoked. */
-async function leaveRoster(context: HostContext): Promise<void> {
-  const config = await readConfigFiles(context);
-  if (parseHostSettings(config[CONFIG_FILES.settings])?.role !== 'member') return;
-  const stateFolder = `/var/lib/${getStateFolderName('status')}`;
-  const { ok } = await runTrial(context, { config, words: ['run-unit', 'leave'], stateFolder });
-  if (!ok)
-    context.report.warn(
-      'this host cannot write to the store, so the other hosts still count it as installed. If they report that it has left the cluster, run `etcd-kloset status --acknowledge` on one of them',
-    );
-}
-
 async function remove(context: HostContext): Promise<void> {
   const { hostFileSystem } = context;
   const removePath = (...parts: string[]): Promise<void> =>
@@ -88,7 +70,7 @@ async function remove(context: HostContext): Promise<void> {
     await removePath(UNIT_FOLDER, unit);
   }
   await runSystemctl(context, ['daemon-reload']);
-  await leaveRoster(context);
+  await announceRemoval(context, await readConfigFiles(context));
   for (const name of listTasks('member').map(getStateFolderName))
     for (const unitDataFolder of UNIT_DATA_FOLDERS) await removePath(unitDataFolder, name);
   for (const name of Object.keys(await readConfigFiles(context))) await removePath(CONFIG_FOLDER, name);

@@ -15,11 +15,8 @@ import { type HostFiles } from './pending-installation.ts';
 import { hasStoreConfigured } from './plan.ts';
 import { type Session } from './session.ts';
 import { runTestTask } from './trial.ts';
-import { type JoinTest } from './unit-tasks/test-join.ts';
+import { type JoinTest, MEMBER_WAIT } from './unit-tasks/test-join.ts';
 import { getUnitNameToEnable, listTasks, serviceName } from './units.ts';
-
-/** A provisioning script may reach this command while the new member is still starting. */
-const MEMBER_TIMEOUT_MS = 180_000;
 
 export async function joinHosts(
   session: Session,
@@ -82,6 +79,17 @@ async function planAndTest(
   };
   session.report.note(`testing the settings on ${host.name}`);
   const test = JSON.parse(await runTestTask(host, config, 'test-join')) as JoinTest;
+  if (test.keyWarning !== undefined) {
+    if (hasStoreConfigured(host) && host.files[CONFIG_FILES.writerKey] !== files[CONFIG_FILES.writerKey])
+      throw new SetupError(
+        'setup.conflict',
+        `the join file would give ${host.name} a key from before the last rotation`,
+        {
+          advice: 'Write a new join file with `etcd-kloset setup --write-join-file FILE`.',
+        },
+      );
+    session.report.warn(test.keyWarning);
+  }
   // A recovery changes the id, so the store decides. Nobody repeats the command on a new host, so the file's id applies during an outage.
   const isSameCluster = member.clusterId === (test.etcdClusterId ?? etcdClusterId);
   if (test.outage !== undefined && (hasStoreConfigured(host) || !isSameCluster))
@@ -115,7 +123,7 @@ function waitForMember(
   const onTimeout = (): never => {
     throw lastError;
   };
-  return pollUntil(inspect, { intervalMs: 3000, timeoutMs: MEMBER_TIMEOUT_MS, onTimeout, signal });
+  return pollUntil(inspect, { ...MEMBER_WAIT, onTimeout, signal });
 }
 
 async function installAndStart(host: Host, files: HostFiles): Promise<SetupCheck[]> {
@@ -131,5 +139,16 @@ async function installAndStart(host: Host, files: HostFiles): Promise<SetupCheck
     }),
     (error: unknown) => toFailedCheck('store', error),
   );
-  return [check, await checkUnits(host, 'member')];
+  return [check, ...(await testChannels(host, files)), await checkUnits(host, 'member')];
+}
+
+async function testChannels(host: Host, { config }: HostFiles): Promise<SetupCheck[]> {
+  const names = parseHostSettings(config[CONFIG_FILES.settings])!.channels.map(({ name }) => name);
+  if (names.length === 0) return [];
+  return runTestTask(host, config, 'test-notification').then(
+    () => [
+      { name: 'notify', status: 'passed', detail: `${host.name} sent a test to ${formatNameList(names)}` },
+    ],
+    (error: unknown) => [toFailedCheck('notify', error)],
+  );
 }

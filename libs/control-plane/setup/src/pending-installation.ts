@@ -4,8 +4,9 @@
  */
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { CONFIG_FOLDER } from '@etcd-kloset/hosts';
+import { CONFIG_FILES, CONFIG_FOLDER } from '@etcd-kloset/hosts';
 import { type HostContext } from '@etcd-kloset/recover';
+import { announceRemoval } from './announce-removal.ts';
 import { FileChanges, lstatIfExists } from './file-changes.ts';
 import { readConfigFiles } from './inspect-host.ts';
 import { installProgram } from './installed-program.ts';
@@ -22,6 +23,8 @@ export interface HostFiles {
 export class PendingInstallation {
   readonly #context: HostContext;
   #earlier: { readonly changes: FileChanges; readonly units: readonly UnitState[] } | undefined;
+  /** The new configuration, if the host had none of `setup` before. */
+  #firstConfig: HostFiles['config'] | undefined;
   #lastStep: Promise<void> = Promise.resolve();
   #rollback: Promise<void> | undefined;
 
@@ -36,6 +39,8 @@ export class PendingInstallation {
       const unitNames = Object.keys(files.units);
       const units = await Promise.all(unitNames.map((unit) => readUnitState(this.#context, unit)));
       this.#earlier = { changes: new FileChanges(), units };
+      if (!(CONFIG_FILES.settings in (await readConfigFiles(this.#context))))
+        this.#firstConfig = files.config;
       await writeFiles(this.#context, files, this.#earlier.changes);
       await reloadUnits(this.#context, unitNames);
     });
@@ -70,6 +75,7 @@ export class PendingInstallation {
         context,
         units.map(({ name }) => name),
       );
+      if (this.#firstConfig !== undefined) await announceRemoval(context, this.#firstConfig);
     }));
   }
 

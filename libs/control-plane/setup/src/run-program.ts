@@ -10,8 +10,8 @@ const TRIAL_FOLDER = '/run/etcd-kloset-trial';
 
 export interface TrialRequest extends Pick<HostFiles, 'config'> {
   readonly words: readonly string[];
-  /** The state folder of a unit that has been stopped. */
-  readonly stateFolder?: string;
+  /** The state folders of units that have been stopped. */
+  readonly stateFolders?: readonly string[];
 }
 
 export function runInstalledProgram(
@@ -27,7 +27,7 @@ export function runInstalledProgram(
 /** Runs the new program with a new configuration, without installing either. */
 export async function runTrial(
   context: HostContext,
-  { config, words, stateFolder }: TrialRequest,
+  { config, words, stateFolders }: TrialRequest,
 ): Promise<ProgramResult> {
   const folder = path.join(context.hostFileSystem.root, TRIAL_FOLDER);
   const programFiles = await listOwnProgramFiles();
@@ -43,8 +43,7 @@ export async function runTrial(
         mode: 0o600,
       });
     const command = [programFiles.get('node')!, programFiles.get('etcd-kloset.js')!, ...words];
-    if (stateFolder !== undefined)
-      command.unshift(`STATE_DIRECTORY=${path.join(context.hostFileSystem.root, stateFolder)}`);
+    if (stateFolders !== undefined) command.unshift(`STATE_DIRECTORY=${stateFolders.join(':')}`);
     return await runWithConfiguration(context, TRIAL_FOLDER, command);
   } finally {
     await removeTrialFolder(context);

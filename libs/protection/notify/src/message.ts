@@ -52,7 +52,11 @@ function listIncidentDetails(
   const clustersLine =
     clusters.length > 1 ? truncate(`Clusters: ${formatTruncatedList(clusters, 20)}.`, 600) : undefined;
   if (isResolution)
-    return [`The problem began at ${formatTime(since)}, and is no longer open.`, clustersLine];
+    return [
+      `The problem began at ${formatTime(since)}, and is no longer open.`,
+      `It was: ${truncate(cause, MAX_CAUSE)}`,
+      clustersLine,
+    ];
   return [
     truncate(cause, MAX_CAUSE),
     consequences.length === 0 ? undefined : `Consequences: ${consequences.join('; ')}.`,

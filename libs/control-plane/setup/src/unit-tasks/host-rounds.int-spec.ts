@@ -7,6 +7,7 @@ import path from 'node:path';
 import { mock } from 'node:test';
 import { createMemoryStorage, newStore, SyntheticCluster } from '@etcd-kloset/kloset/testing';
 import { StorageError } from '@etcd-kloset/storage';
+import { storeBackupRequest } from '@etcd-kloset/tasks';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
 import { MINUTE_MS } from '@etcd-kloset/timing';
 import { HostRounds } from './host-rounds.ts';
@@ -134,5 +135,10 @@ await describeWith(requireEtcd(), 'the rounds of three hosts', () => {
   it('replace a host whose member has stopped before its next segment is due', async () => {
     await etcd.members[0]!.stop();
     expect(await pass(1, [1, 2])).toEqual([1]);
+    // The blocked host must not take up a request, which would then fail.
+    const id = await storeBackupRequest(prod.cluster, {});
+    const findRequest = async (index: number): Promise<unknown> =>
+      (await rounds[index]!.run({ canFollow: true })).request?.id;
+    expect([await findRequest(0), await findRequest(1)]).toEqual([undefined, id]);
   });
 });

@@ -15,6 +15,7 @@ import { type HostFacts, probeHost } from './probe-host.ts';
 import {
   addHost,
   findInstalledHost,
+  isOtherHostReady,
   listMemberFaults,
   markDepartures,
   parseRoster,
@@ -33,6 +34,7 @@ const WITHDRAWAL_MS = 2.5 * MINUTE_MS;
 export interface Round extends MonitoringOutcome {
   readonly role: 'active' | 'standby' | 'departed';
   readonly facts: HostFacts;
+  readonly isStoreUnreachable?: boolean;
 }
 
 interface RoundOptions {
@@ -75,7 +77,7 @@ export class HostRounds {
   async run(options: RoundOptions): Promise<Round> {
     const context = this.#context;
     const facts = await probeHost(context);
-    let outcome: MonitoringOutcome = { hasSucceeded: true };
+    let outcome: Omit<Round, 'role' | 'facts'> = { hasSucceeded: true };
     // The host remembers its departure, so that it stays quiet after its credentials or its key are revoked.
     const departureFile = openStateFile(context, 'departed');
     const hadDeparted = (await departureFile.load())?.toString() === 'true';
@@ -92,7 +94,7 @@ export class HostRounds {
     } catch (error) {
       if (!isKlosetError(error) || context.signal.aborted) throw error;
       context.report.warn(describeError(error));
-      outcome = { hasSucceeded: false };
+      outcome = { hasSucceeded: false, isStoreUnreachable: error.retryable };
       // Without the store, a host cannot know whether another has reported the outage.
       if ((!options.canFollow || this.standbyMs === 0) && options.skipsMonitoring !== true)
         await reportUnusableStore(context, error);
@@ -169,7 +171,7 @@ export class HostRounds {
         name,
         probe,
         isStandby,
-        notifierRecord: await this.#pollNotifierState(cluster),
+        pollNotifierState: this.#pollNotifierState,
       });
       this.#monitoredAtMs = nowMs;
     }
@@ -179,7 +181,10 @@ export class HostRounds {
       await this.#updateRoster(cluster, (roster) =>
         roster.host === facts.host && roster.fault !== fault ? { ...roster, fault } : roster,
       );
-    return outcome;
+    // A blocked host leaves a requested backup to the active one, unless that is blocked too.
+    return facts.obstacle !== undefined && isOtherHostReady(this.#roster, facts.host)
+      ? { ...outcome, request: undefined }
+      : outcome;
   }
 
   /** Stores a change atomically. A store that rejects it must still be monitored, so that is only logged. */

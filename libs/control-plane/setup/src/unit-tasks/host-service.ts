@@ -21,7 +21,14 @@ export async function runHostService(unitContext: UnitContext): Promise<boolean>
   const rounds = new HostRounds(context);
   const [follower, requestedBackup] = [new BackgroundWork(context), new BackgroundWork(context)];
   try {
-    for (let isFirst = true; (await readConfigurationTime(environment)) === configuredAtMs; isFirst = false) {
+    let holdsUnstoredChanges = false;
+    for (let isFirst = true; ; isFirst = false) {
+      if ((await readConfigurationTime(environment)) !== configuredAtMs) {
+        if (!holdsUnstoredChanges) break;
+        report.warn(
+          'the new configuration applies once the store answers, because a restart would lose the buffered changes. To apply it now, restart this service',
+        );
+      }
       const startedAt = performance.now();
       // The first round would report that the follower is behind, just before it starts.
       const skipsMonitoring = isFirst || markerFolder === undefined;
@@ -31,6 +38,7 @@ export async function runHostService(unitContext: UnitContext): Promise<boolean>
         skipsMonitoring,
       });
       const { role, request } = round;
+      holdsUnstoredChanges = follower.promise !== undefined && round.isStoreUnreachable === true;
       if (role === 'active') follower.start(context.follow);
       // While no segment arrives, a replaced follower continues. Otherwise hosts could keep interrupting a slow base snapshot.
       else if (role === 'departed' || rounds.isChangeLogCurrent) follower.stop();

@@ -4,6 +4,7 @@
  * The problems that the store shows are the same for all hosts, so the hosts share one state in the store. A failure that
  * cannot be stored has its notification state in a local file, and each host that has it reports it.
  */
+import { isDeepStrictEqual } from 'node:util';
 import {
   type Evidence,
   type HostProbe,
@@ -42,16 +43,19 @@ interface MonitoringOptions {
   readonly name: string;
   readonly probe: HostProbe;
   readonly isStandby: boolean;
-  /** The newest record of the topic `notified`. */
-  readonly notifierRecord: unknown;
+  /** Returns the newest record of the topic `notified`. */
+  readonly pollNotifierState: (cluster: Cluster) => Promise<unknown>;
 }
 
 /** Lists the cluster's problems, and notifies the channels. @throws StorageError */
 export async function monitorCluster(
   context: UnitContext,
   cluster: Cluster,
-  { name, probe, isStandby, notifierRecord }: MonitoringOptions,
+  options: MonitoringOptions,
+  mayRepeat = true,
 ): Promise<MonitoringOutcome> {
+  const { name, probe, isStandby, pollNotifierState } = options;
+  const notifierRecord = await pollNotifierState(cluster);
   const sharedState = openSharedNotifierState(context, cluster, notifierRecord);
   const previous = mergeLists(
     await readLocalProblems(context),
@@ -64,6 +68,13 @@ export async function monitorCluster(
     previous,
     isStandby,
   });
+  // If another host has notified the channels during the reading, this host continues from that state.
+  if (
+    mayRepeat &&
+    list.problems.length > 0 &&
+    !isDeepStrictEqual(await pollNotifierState(cluster), notifierRecord)
+  )
+    return monitorCluster(context, cluster, options, false);
   const request = await findOpenBackupRequest(cluster, journal);
   for (const { cause } of list.problems) context.report.warn(cause);
   const outageIds = new Set(list.problems.filter(isOutage).map(({ id }) => id));

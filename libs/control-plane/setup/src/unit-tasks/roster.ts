@@ -43,6 +43,15 @@ export function findInstalledHost(
   return installed.find(({ name }) => name === host);
 }
 
+/** Whether the cluster has another host, and the active one has not reported that it is blocked. */
+export function isOtherHostReady(roster: Roster, host: string): boolean {
+  if (roster.host === undefined || roster.fault === 'blocked') return false;
+  return (
+    roster.host !== host ||
+    roster.installed.some(({ name, leftAtMs }) => name !== host && leftAtMs === undefined)
+  );
+}
+
 export function addHost(roster: Roster, { host, memberId }: HostFacts): Roster {
   if (memberId === undefined || findInstalledHost(roster, host)?.memberId === memberId) return roster;
   const others = roster.installed.filter(({ name }) => name !== host);

@@ -3,7 +3,7 @@
  * store to see what work is still due.
  */
 import { type Evidence, recordBackupFailure, withdrawReadiness } from '@etcd-kloset/health';
-import { findNewestSnapshot, updateMonitoringRecord } from '@etcd-kloset/kloset';
+import { findNewestSnapshot, readMonitoringRecord, updateMonitoringRecord } from '@etcd-kloset/kloset';
 import { Channel } from '@etcd-kloset/notify';
 import { redactUrl } from '@etcd-kloset/storage';
 import { toTaskFailure } from '@etcd-kloset/tasks';
@@ -14,7 +14,9 @@ import { type FailedTask, runDueMaintenance } from './maintenance.ts';
 import { isReportedAsOutage, notifyChannelsOfUnitOutcome } from './notifications.ts';
 import { HostRounds } from './host-rounds.ts';
 import { runHostService } from './host-service.ts';
-import { parseRoster, removeHost, ROSTER_TOPIC } from './roster.ts';
+import { ignoreLookupError } from './failures.ts';
+import { probeHost } from './probe-host.ts';
+import { isOtherHostReady, parseRoster, removeHost, ROSTER_TOPIC } from './roster.ts';
 import { testJoin } from './test-join.ts';
 import { readEtcdClusterId, type UnitContext, withClusterInStore } from './unit-context.ts';
 
@@ -42,6 +44,7 @@ async function backUp(context: UnitContext): Promise<boolean> {
   };
   // Monitoring reports an outage of the store and every stored failure.
   if (failure !== undefined && (await isReportedAsOutage(context, failure.code))) return false;
+  if (failure !== undefined && (await isLeftToOtherHost(context))) return false;
   const storeError =
     lastFailure &&
     (await withClusterInStore(context, (opened) => recordBackupFailure(opened, lastFailure)).then(
@@ -51,6 +54,17 @@ async function backUp(context: UnitContext): Promise<boolean> {
   if (storeError !== undefined && (await isReportedAsOutage(context, storeError.code))) return false;
   await notifyChannelsOfUnitOutcome(context, storeError && evidence);
   return failure === undefined;
+}
+
+/** Monitoring reports a blocked host as a warning, and the timer of another host takes the snapshot. */
+async function isLeftToOtherHost(context: UnitContext): Promise<boolean> {
+  const record = await withClusterInStore(context, (cluster) =>
+    readMonitoringRecord(cluster, ROSTER_TOPIC),
+  ).catch(ignoreLookupError(context));
+  return (
+    isOtherHostReady(parseRoster(record), context.settings.name) &&
+    (await probeHost(context)).obstacle !== undefined
+  );
 }
 
 async function maintainStore(context: UnitContext): Promise<boolean> {
@@ -77,15 +91,19 @@ async function monitorAndAnswerRequests(context: UnitContext): Promise<boolean> 
   return hasSucceeded;
 }
 
-/** Resolves the outage that this host has reported, and tells the other hosts that its installation is gone. */
+/** Resolves the failures that this host's units have reported, and tells the other hosts that its installation is gone. */
 async function leaveRoster(context: UnitContext): Promise<boolean> {
   const host = context.settings.name;
-  await notifyChannelsOfUnitOutcome(context, undefined);
+  const deliveries: boolean[] = [];
+  for (const folder of context.environment['STATE_DIRECTORY']?.split(':') ?? [])
+    deliveries.push(
+      await notifyChannelsOfUnitOutcome({ ...context, environment: { STATE_DIRECTORY: folder } }, undefined),
+    );
   await withClusterInStore(context, async (cluster) => {
     await updateMonitoringRecord(cluster, ROSTER_TOPIC, (record) => removeHost(parseRoster(record), host));
     await withdrawReadiness(cluster, host, new Date());
   });
-  return true;
+  return !deliveries.includes(false);
 }
 
 /** Tests that this host reaches etcd and can use the store. It prints, as JSON, whether the host can delete. */

@@ -1,11 +1,18 @@
 import { findNewestSnapshot, requireNextEpochNotStarted } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
+import { pollUntil } from '@etcd-kloset/timing';
 import { SetupError } from '../errors.ts';
 import { probeStorePermissions } from '../probe-permissions.ts';
-import { probeHost } from './probe-host.ts';
+import { type HostFacts, probeHost } from './probe-host.ts';
 import { type UnitContext, withClusterInStore } from './unit-context.ts';
 
+/** A provisioning script may reach `setup --join` while the new member is still starting. */
+export const MEMBER_WAIT = { intervalMs: 3000, timeoutMs: 180_000 };
+const TEMPORARY_CODES = ['etcd.no-leader', 'etcd.timeout', 'etcd.unreachable'];
+
 export interface JoinTest {
+  /** Set if the key works only until the overlap of a rotation ends. */
+  readonly keyWarning?: string | undefined;
   /** The id of the etcd cluster in the newest snapshot. */
   readonly etcdClusterId?: string | undefined;
   /** Why the store cannot be reached. */
@@ -15,14 +22,21 @@ export interface JoinTest {
 /** Tests that this host could back up with the settings of a join file. It prints a `JoinTest` as JSON. */
 export async function testJoin(context: UnitContext): Promise<boolean> {
   const { settings, storeAddress, report, signal } = context;
-  const { obstacle } = await probeHost(context);
+  const probeUnlessStarting = (): Promise<HostFacts | false> =>
+    probeHost(context).then((facts) => !TEMPORARY_CODES.includes(facts.obstacle?.code ?? '') && facts);
+  const { obstacle } = await pollUntil(probeUnlessStarting, {
+    ...MEMBER_WAIT,
+    onTimeout: () => probeHost(context),
+    signal,
+  });
   if (obstacle !== undefined)
     throw new SetupError('setup.host-failed', obstacle.message, { advice: obstacle.advice });
   const result = await withClusterInStore(context, async (cluster): Promise<JoinTest> => {
-    await requireNextEpochNotStarted(cluster.store, cluster.ring, report.warn);
+    let keyWarning: string | undefined;
+    await requireNextEpochNotStarted(cluster.store, cluster.ring, (warning) => (keyWarning = warning));
     await probeStorePermissions(storeAddress, { extendsLocks: settings.extendsLocks, signal });
     const newest = await findNewestSnapshot(cluster, ({ source }) => source === 'cluster');
-    return { etcdClusterId: newest?.etcd.clusterId };
+    return { etcdClusterId: newest?.etcd.clusterId, keyWarning };
   }).catch((error: unknown): JoinTest => {
     if (!isStorageError(error) || !error.retryable) throw error;
     return { outage: error.message };

@@ -86,7 +86,7 @@ export function* findReadinessProblems(
 }
 
 function buildBlockedFinding(obstacles: readonly Obstacle[], readyHosts: readonly string[]): Finding {
-  const { host, since, message, advice } = obstacles.at(-1)!;
+  const { host, since, message, advice } = obstacles[0]!;
   const hosts = formatTruncatedList(obstacles.map((each) => each.host).sort());
   const takeover = readyHosts.length === 0 ? '' : `, but ${formatTruncatedList(readyHosts)} can`;
   return {

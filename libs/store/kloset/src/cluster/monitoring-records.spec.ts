@@ -11,7 +11,12 @@ import {
   createOwnerRing,
 } from '../index.ts';
 
-import { readMonitoringRecord, writeMonitoringRecord, updateMonitoringRecord } from './monitoring-records.ts';
+import {
+  createMonitoringRecordPoller,
+  readMonitoringRecord,
+  writeMonitoringRecord,
+  updateMonitoringRecord,
+} from './monitoring-records.ts';
 
 let folder: string;
 let cluster: Cluster;
@@ -36,6 +41,13 @@ describe('a monitoring record', () => {
     expect(await readMonitoringRecord(cluster, 'notified')).toEqual({ round: 6 });
     expect(await readMonitoringRecord(cluster, 'acknowledged')).toEqual({ tokens: [] });
     expect(await listNames()).toHaveLength(4);
+  });
+
+  it('reaches a poller that has missed records which are deleted by now', async () => {
+    const poll = createMonitoringRecordPoller('notified');
+    expect(await poll(cluster)).toBeUndefined();
+    for (let round = 1; round <= 6; round++) await writeMonitoringRecord(cluster, 'notified', { round });
+    expect(await poll(cluster)).toEqual({ round: 6 });
   });
 
   it('loses no update of concurrent writers', async () => {

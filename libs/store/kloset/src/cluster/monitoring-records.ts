@@ -6,6 +6,7 @@ import { type Cluster } from './cluster-folder.ts';
 import { isObjectError } from '../errors.ts';
 import { monitoringPrefix } from '../format/object-names.ts';
 import { parseJson } from '../format/parse-json.ts';
+import { withOldestValidEpoch } from '../keys/overlap.ts';
 import {
   decryptMetadataObject,
   encryptMetadataObject,
@@ -61,13 +62,14 @@ async function isNewestMonitoringRecord(
 
 /** Returns a function that reads a topic like {@link readMonitoringRecord}, but lists it only after a change. */
 export function createMonitoringRecordPoller(topic: MonitoringTopic): (cluster: Cluster) => Promise<unknown> {
-  let known: { readonly ids: readonly string[]; readonly content: unknown } | undefined;
+  let known:
+    { readonly ids: readonly string[]; readonly epoch: number; readonly content: unknown } | undefined;
   return async (cluster) => {
-    // A record that could not be read is tried again, because the key may have been renewed.
-    const isUnreadable = known?.content === undefined && known?.ids.length !== 0;
-    if (known === undefined || isUnreadable || !(await isNewestMonitoringRecord(cluster, topic, known.ids))) {
+    // A renewed key may read a record that the earlier key could not.
+    const { epoch } = cluster.ring;
+    if (known?.epoch !== epoch || !(await isNewestMonitoringRecord(cluster, topic, known.ids))) {
       const ids = await listRecordIds(cluster, topic);
-      known = { ids, content: await readNewestIntactRecord(cluster, ids) };
+      known = { ids, epoch, content: await readNewestIntactRecord(cluster, ids) };
     }
     return known.content;
   };
@@ -137,9 +139,12 @@ async function createRecordIfAbsent(
   content: object,
 ): Promise<boolean> {
   const id = formatRecordId(topic, recordNumber);
-  const encryptedParts = encryptMetadataObject(ring, clusterId, buildRecordMetadataKind(id), [
-    Buffer.from(JSON.stringify(content)),
-  ]);
+  const encryptedParts = encryptMetadataObject(
+    withOldestValidEpoch(ring, new Date()),
+    clusterId,
+    buildRecordMetadataKind(id),
+    [Buffer.from(JSON.stringify(content))],
+  );
   return (await store.storage.put(monitoringPrefix(clusterId) + id, encryptedParts)) === 'created';
 }
 
