@@ -1,4 +1,5 @@
 import { readSheetCommands, readSheetInstallCommand } from './support/chart-installation.ts';
+import { listActiveHosts } from './support/host-units.ts';
 import { type Host } from './support/hosts.ts';
 import { expectOneWorkingCluster, readMarker, writeMarker } from './support/recovery.ts';
 import {
@@ -55,12 +56,7 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
     const { stdout } = await tryOnWorkstation(cluster, `etcd-kloset snapshots --json ${readStoreOptions()}`);
     const hours = (JSON.parse(stdout) as { time: string }[]).map(({ time }) => time.slice(0, 13));
     expect(hours).toEqual([...new Set(hours)]);
-    const journals = await onAllHosts('journalctl -u etcd-follow -o cat');
-    expect(journals.map((journal) => journal.includes('runs continuous backup'))).toEqual([
-      true,
-      false,
-      false,
-    ]);
+    expect(await listActiveHosts(cluster.controlPlanes)).toHaveLength(1);
     expect(await onAllHosts('grep -rl AGE-SECRET-KEY /etc/etcd-kloset || true')).toEqual(['', '', '']);
     await runAsOperator(desk, `${USE}${CHECK!}`);
   });
@@ -83,21 +79,23 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
   });
 
   it('are still backed up and monitored after the active host is powered off', async () => {
-    const [cp1, cp2] = getCluster().controlPlanes as [Host, Host];
-    await cp1.powerOff();
-    await writeMarkerToChangeLog('without cp1');
-    expect(JSON.parse(await cp2.sh('etcd-kloset backup --json'))).toMatchObject({ proof: 'proven' });
-    await cp2.sh('systemctl start etcd-backup.service');
+    const { controlPlanes } = getCluster();
+    const [active] = (await listActiveHosts(controlPlanes)) as [Host];
+    const standby = controlPlanes.find((host) => host !== active)!;
+    await active.powerOff();
+    await writeMarkerToChangeLog('without the active host');
+    expect(JSON.parse(await standby.sh('etcd-kloset backup --json'))).toMatchObject({ proof: 'proven' });
+    await standby.sh('systemctl start etcd-backup.service');
     const before = (await readPings()).length;
     await waitFor('a successful ping', async () =>
       (await readPings()).slice(before).some((ping) => ping.startsWith('Clusters checked: 1.')),
     );
 
-    await cp1.powerOn();
-    await waitFor('cp1 to stand by', () =>
-      cp1.sh('journalctl -u etcd-follow -o cat | grep "standing by for cp[23]"'),
+    await active.powerOn();
+    await waitFor('the host to stand by', () =>
+      active.sh('journalctl -b -u etcd-follow -o cat | grep "standing by for cp"'),
     );
-    await waitFor('the API server on cp1', () => cp1.sh('curl -fsSk -m 10 https://localhost:6443/readyz'));
+    await waitFor('its API server', () => active.sh('curl -fsSk -m 10 https://localhost:6443/readyz'));
   });
 
   it('notify the heartbeat when all backups have stopped', async () => {

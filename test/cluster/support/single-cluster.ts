@@ -2,17 +2,18 @@
 import { hash } from 'node:crypto';
 import path from 'node:path';
 import { run } from '@etcd-kloset/testing';
+import { buildS3Policy } from '@etcd-kloset/storage/s3-access';
 import { inRepository } from '../../shipping/support/repository.ts';
 import { runInTerminal } from './chart-installation.ts';
 import { type Host } from './hosts.ts';
-import { S3_CREDENTIALS, startMinio } from './minio.ts';
+import { addMinioUser, S3_CREDENTIALS, startMinio } from './minio.ts';
 import { type TestCluster } from './test-cluster.ts';
-import { readCommands, startWorkstationServers } from './workstation.ts';
+import { fillPlaceholders, readCommands, startWorkstationServers } from './workstation.ts';
 
 export type ReleaseFile = 'archive' | 'Debian package';
 
 export const BUCKET = 'http://10.77.0.1:7070/etcd-backups';
-const ANSWERS = { '(1 or 2) [1]: ': '1', 'Type yes: ': 'yes' };
+const ANSWERS = { '(1 or 2) [1]: ': '1', 'Type yes: ': 'yes', '(empty for none): ': '' };
 const SIGN_IN = `export PATH=$PATH:/opt/etcd-kloset ${Object.entries(S3_CREDENTIALS)
   .map((pair) => pair.join('='))
   .join(' ')}`;
@@ -22,7 +23,10 @@ export function defineS3Function(user: string): string {
   return `s3() { curl -sS --aws-sigv4 aws:amz:us-east-1:s3 --user "${user}" -H 'x-amz-content-sha256: ${hash('sha256', '')}' "$@"; }`;
 }
 
-/** Builds the release into /share, and starts the servers. The heartbeat service appends each ping to /root/slack.jsonl. */
+/**
+ * Builds the release into /share, starts the servers, and saves the hosts' access key as hosts.json. The heartbeat service
+ * appends each ping to /root/slack.jsonl.
+ */
 export async function prepareRelease(
   { hosts, desk }: Pick<TestCluster, 'hosts' | 'desk'>,
   ...bundleOptions: string[]
@@ -39,6 +43,14 @@ export async function prepareRelease(
   await startWorkstationServers(hosts);
   await desk.sh(`${defineS3Function(Object.values(S3_CREDENTIALS).join(':'))}
     s3 -f -X PUT -H 'x-amz-bucket-object-lock-enabled: true' ${BUCKET}`);
+  const policy = buildS3Policy(fillPlaceholders('s3://etcd-backups/prod?region=eu-central-1'), {
+    locks: true,
+    deletes: true,
+  });
+  const [accessKey, secretKey] = (await addMinioUser(hosts, 'etcd-hosts', JSON.stringify(policy))).map(
+    (each) => each.split('=')[1],
+  );
+  await desk.sh('umask 077; cat >hosts.json', JSON.stringify({ accessKey, secretKey }));
 }
 
 export async function installRelease(host: Host, file: ReleaseFile): Promise<void> {

@@ -1,0 +1,104 @@
+/* A real installation of the previous release is upgraded host by host. The new units are then measured, and made to hang. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { run } from '@etcd-kloset/testing';
+import { buildEarlierRelease, PREVIOUS_RELEASE } from '../compat/support/earlier-release.ts';
+import {
+  awaitMessage,
+  listActiveHosts,
+  NOTIFY_FILE,
+  readCpuSeconds,
+  readMessages,
+} from './support/host-units.ts';
+import { type Host } from './support/hosts.ts';
+import { installRelease, prepareRelease, runAsOperator } from './support/single-cluster.ts';
+import { useCluster } from './support/test-cluster.ts';
+import { waitFor } from './support/wait.ts';
+import { readCommands } from './support/workstation.ts';
+
+const [SETUP] = readCommands('docs/getting-started.md', 'Protect a cluster');
+const MEASURED_MS = 240_000;
+
+describe('an installation of the previous release', () => {
+  const cluster = useCluster({ controlPlanes: 3 }, { shared: true });
+  const onAllHosts = (script: string): Promise<string[]> =>
+    Promise.all(cluster().controlPlanes.map((host) => host.sh(script)));
+  const findActiveHost = (hosts = cluster().controlPlanes): Promise<Host> =>
+    waitFor('an active host', async () => (await listActiveHosts(hosts))[0] ?? false, 3000);
+
+  it('is upgraded one host first, and keeps one copy of the program', async () => {
+    const { desk, hosts } = cluster();
+    await prepareRelease(cluster());
+    await run(
+      process.execPath,
+      ['apps/cli/bundle.ts', '--unpacked', '--output', `${hosts.share}/previous`, process.arch],
+      {
+        cwd: (await buildEarlierRelease(PREVIOUS_RELEASE))!,
+      },
+    );
+    await Promise.all([installRelease(desk, 'archive'), desk.writeFile('notify.yaml', NOTIFY_FILE)]);
+    await runAsOperator(desk, `/share/previous/*/${SETUP!.trimEnd()} --notify notify.yaml`);
+
+    await runAsOperator(desk, 'etcd-kloset setup --ssh cp3');
+    expect(await hosts.host('cp3').sh('journalctl -u etcd-follow -o cat -n 1')).toBe('standing by for cp1');
+    await runAsOperator(desk, 'etcd-kloset setup --ssh cp1,cp2,cp3');
+    expect(await runAsOperator(desk, 'etcd-kloset setup --cluster prod --check')).not.toContain(
+      'copying the program',
+    );
+    expect(new Set(await onAllHosts('find /opt /var/lib/etcd-kloset* -name etcd-kloset.js'))).toEqual(
+      new Set(['/opt/etcd-kloset/lib/etcd-kloset.js']),
+    );
+    expect(new Set(await onAllHosts('cat /etc/systemd/system/etcd-*')).size).toBe(1);
+  });
+
+  it('yields to etcd, and starts no further monitor', async () => {
+    const { controlPlanes } = cluster();
+    const active = await findActiveHost();
+    expect(await active.sh('ps -o nice=,oomadj=,slice= $(systemctl show -P MainPID etcd-follow)')).toMatch(
+      /10 +900 +kloset.slice/,
+    );
+    await waitFor('the first rounds', () => onAllHosts('test -e /run/etcd-kloset-follow/monitoring'));
+    const readLastStarts = (): Promise<string[]> =>
+      onAllHosts('journalctl -u etcd-kloset-status -o cat | grep -c Starting || true');
+    const [starts, before] = [await readLastStarts(), await Promise.all(controlPlanes.map(readCpuSeconds))];
+    await sleep(MEASURED_MS);
+    for (const [index, host] of controlPlanes.entries()) {
+      const { units, etcd } = await readCpuSeconds(host);
+      const [unitSeconds, etcdSeconds] = [units - before[index]!.units, etcd - before[index]!.etcd];
+      const kilobytes = await host.sh('ps -o rss= $(systemctl show -P MainPID etcd-follow)');
+      process.stderr.write(
+        `${host === active ? 'active' : 'standby'}: ${unitSeconds.toFixed(2)} CPU seconds, etcd ${etcdSeconds.toFixed(2)}; the goal is half. Memory: ${kilobytes} kB\n`,
+      );
+    }
+    expect(await readLastStarts()).toEqual(starts);
+  });
+
+  it('continues on another host while the active one hangs, without an alarm', async () => {
+    const { desk, controlPlanes } = cluster();
+    const hung = await findActiveHost();
+    const began = performance.now();
+    await awaitMessage(desk, /^Clusters checked/, () => hung.sh('systemctl kill --signal STOP etcd-follow'));
+    const successor = await findActiveHost(controlPlanes.filter((host) => host !== hung));
+    process.stderr.write(
+      `the takeover took ${Math.round((performance.now() - began) / 1000)} s; the goal is 180 s\n`,
+    );
+    await hung.sh('systemctl kill --signal CONT etcd-follow');
+    await waitFor('one active host', async () => (await listActiveHosts(controlPlanes)).length === 1, 3000);
+    expect(await findActiveHost()).toBe(successor);
+    expect(
+      (await readMessages(desk)).filter((message) => /CRITICAL|ERROR|Gap in|^prod: /.test(message)),
+    ).toEqual([]);
+  });
+
+  it.each([
+    ['13:00', 'etcd-backup'],
+    ['02:40', 'etcd-kloset-maintenance'],
+  ])('at %s starts %s only on the active host', async (time, unit) => {
+    const active = await findActiveHost();
+    // The hosts share the machine's clock, so the scheduler gets another `date`.
+    const newStarts =
+      await onAllHosts(`count() { journalctl -u ${unit} -o cat | grep -c ^Starting || true; }; before=$(count)
+      printf '#!/bin/sh\\necho ${time}\\n' | install /dev/stdin /usr/local/bin/date
+      systemctl start etcd-kloset-scheduler; rm /usr/local/bin/date; sleep 3; echo $(($(count) - before))`);
+    expect(newStarts).toEqual(cluster().controlPlanes.map((host) => (host === active ? '1' : '0')));
+  });
+});
