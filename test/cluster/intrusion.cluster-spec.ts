@@ -70,7 +70,7 @@ describe('a cluster of which one host misuses its keys and credentials', () => {
 
     await writeMarker(cluster, PLANTED);
     const snapshots = JSON.parse(await host.sh('etcd-kloset snapshots --json')) as { snapshot: string }[];
-    await host.sh(`systemctl stop etcd-kloset-status.timer
+    await host.sh(`systemctl stop etcd-kloset-status.timer etcd-follow.service
       echo '# ${PLANTED}' | tee -a /etc/kubernetes/manifests/{kube-scheduler,planted}.yaml /etc/kubernetes/pki/planted.crt
       etcd-kloset backup --new-cluster
       etcd-kloset forget ${snapshots.map(({ snapshot }) => snapshot).join(' ')} || test $? = 1`);

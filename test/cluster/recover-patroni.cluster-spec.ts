@@ -74,7 +74,7 @@ describe('Patroni on three hosts', () => {
     await runAsOperator(hosts.desk, SETUP!);
     storeOptions = /etcd-kloset snapshots (.*)/.exec(await hosts.desk.sh('cat recovery-sheet-prod.txt'))![1]!;
     // A backup on the hour would change what `latest` means.
-    await onAllHosts(`mkdir -p /etc/systemd/system/etcd-backup.timer.d
+    await onAllHosts(`systemctl stop etcd-kloset-status.timer; mkdir -p /etc/systemd/system/etcd-backup.timer.d
       printf '[Timer]\\nOnCalendar=\\nOnActiveSec=1d\\n' >/etc/systemd/system/etcd-backup.timer.d/test.conf; systemctl daemon-reload`);
   });
   afterAll(() => hosts.remove());

@@ -1,7 +1,7 @@
 /* All hosts of a hardened cluster are replaced one after the other, as Cluster API does it, and are then lost. */
 import { readSheetCommands, readSheetInstallCommand } from './support/chart-installation.ts';
 import { harden, waitForHardenedApiServer } from './support/hardening.ts';
-import { awaitMessage, NOTIFY_FILE, readMessages } from './support/host-units.ts';
+import { awaitMessage, NOTIFY_FILE, readAlarms, readMessages } from './support/host-units.ts';
 import { type Host, NEWEST_KUBERNETES } from './support/hosts.ts';
 import { joinControlPlane } from './support/kubeadm.ts';
 import { expectOneWorkingCluster, readMarker, writeMarker } from './support/recovery.ts';
@@ -106,9 +106,7 @@ describe('a hardened cluster whose hosts come and go', () => {
       10_000,
     );
     expect(JSON.parse(await cp(6).sh('etcd-kloset restore-points --json'))).toMatchObject([{ from: 1 }]);
-    expect(
-      (await readMessages(cluster().desk)).filter((message) => /CRITICAL|ERROR|Gap in|^prod: /.test(message)),
-    ).toEqual([]);
+    expect(await readAlarms(cluster().desk)).toEqual([]);
   });
 
   it('reports an outage of the store, but not from the departed host', async () => {
@@ -117,10 +115,15 @@ describe('a hardened cluster whose hosts come and go', () => {
       desk.sh('systemctl kill --signal STOP s3'),
     );
     await cp(2).sh('systemctl start etcd-kloset-status');
+    await cp(5).sh('! systemctl start etcd-kloset-status');
     await awaitMessage(desk, /RESOLVED\] Store unavailable/, () =>
       desk.sh('systemctl kill --signal CONT s3'),
     );
-    expect((await readMessages(desk)).filter((message) => /cp2 cannot/.test(message))).toEqual([]);
+    await waitFor('the failed unit to be cleared', () =>
+      cp(5).sh('! systemctl is-failed etcd-kloset-status'),
+    );
+    const reporters = (await readAlarms(desk)).join().match(/cp\d(?= cannot use it)/g);
+    expect(reporters?.join('')).toMatch(/^(cp[456])+$/);
   });
 
   it("is recovered onto blank hosts with the sheet's commands, and protected again", async () => {

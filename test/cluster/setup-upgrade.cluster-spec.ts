@@ -7,7 +7,7 @@ import {
   listActiveHosts,
   NOTIFY_FILE,
   readCpuSeconds,
-  readMessages,
+  readAlarms,
 } from './support/host-units.ts';
 import { type Host } from './support/hosts.ts';
 import { installRelease, prepareRelease, runAsOperator } from './support/single-cluster.ts';
@@ -84,9 +84,7 @@ describe('an installation of the previous release', () => {
     await hung.sh('systemctl kill --signal CONT etcd-follow');
     await waitFor('one active host', async () => (await listActiveHosts(controlPlanes)).length === 1, 3000);
     expect(await findActiveHost()).toBe(successor);
-    expect(
-      (await readMessages(desk)).filter((message) => /CRITICAL|ERROR|Gap in|^prod: /.test(message)),
-    ).toEqual([]);
+    expect(await readAlarms(desk)).toEqual([]);
   });
 
   it.each([

@@ -374,6 +374,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     it.each<[string, (text: string) => string, RegExp]>([
       ['is truncated', (text) => text.slice(0, 200), /not a complete join file/],
       ['names a path', (text) => text.replace('"aws"', '"store-/../../aws"'), /not a complete join file/],
+      ['lacks the writer key', (text) => text.replace(/"writer.key".*/, ''), /not a complete join file/],
       ['has revoked credentials', (text) => text.replace('appenders', 'revoked'), /No host was changed/],
     ])('installs nothing if the file %s', async (_fault, change, message) => {
       const { code, stderr } = await joinWithChange(change);

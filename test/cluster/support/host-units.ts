@@ -19,6 +19,11 @@ export async function readMessages(desk: Host): Promise<string[]> {
   return (await desk.sh('cat slack.jsonl')).split('\n');
 }
 
+/** The messages that page an operator or report a gap, and the failing pings. */
+export async function readAlarms(desk: Host): Promise<string[]> {
+  return (await readMessages(desk)).filter((message) => /CRITICAL|ERROR|Gap in|^prod: /.test(message));
+}
+
 /** Runs `cause`, waits for a new message, and prints how long that took. */
 export async function awaitMessage(
   desk: Host,

@@ -11,19 +11,27 @@ import { parseHostSettings } from './host-settings.ts';
 import { type Host } from './hosts.ts';
 import { isManagedFileName } from './inspect-host.ts';
 import { type Session } from './session.ts';
+import { runTestTask } from './trial.ts';
+import { type JoinTest } from './unit-tasks/test-join.ts';
 
 const FORMAT = 'etcd-kloset-join/1';
 
 const joinFileSchema = z.object({
   format: z.literal(FORMAT),
   etcdClusterId: z.string(),
-  files: z
-    .record(z.string().refine(isManagedFileName), z.string())
-    .refine((files) => parseHostSettings(files[CONFIG_FILES.settings])?.role === 'member')
-    .refine((files) => 'ETCD_KLOSET_STORE' in parseEnvironmentFile(files[CONFIG_FILES.variables] ?? '')),
+  files: z.record(z.string().refine(isManagedFileName), z.string()).refine(isCompleteConfiguration),
 });
 
 export type JoinFile = z.output<typeof joinFileSchema>;
+
+function isCompleteConfiguration(files: Record<string, string>): boolean {
+  const variables = parseEnvironmentFile(files[CONFIG_FILES.variables] ?? '');
+  return (
+    parseHostSettings(files[CONFIG_FILES.settings])?.role === 'member' &&
+    'ETCD_KLOSET_STORE' in variables &&
+    Boolean(files[CONFIG_FILES.writerKey] || variables['ETCD_KLOSET_KEY_COMMAND'])
+  );
+}
 
 /** Saves the configuration of the first host that has an installation. */
 export async function writeJoinFile(
@@ -38,6 +46,10 @@ export async function writeJoinFile(
     });
   if (detectStorageKind(host.variables['ETCD_KLOSET_STORE'] ?? '') === 'local')
     report.warn('the store is a folder, so a new host must mount it at the same path');
+  // The host's key may have been retired, or its credentials revoked.
+  const { keyWarning, outage } = JSON.parse(await runTestTask(host, host.files, 'test-join')) as JoinTest;
+  if (keyWarning !== undefined) report.warn(keyWarning);
+  if (outage !== undefined) report.warn(`the keys and credentials were not tested: ${outage}`);
   const { clusterId } = await host.operations.inspectMember({ selector: options.member });
   const content: JoinFile = { format: FORMAT, etcdClusterId: clusterId, files: host.files };
   // Only an earlier join file is replaced, so that a wrong name cannot destroy the owner key.

@@ -159,7 +159,9 @@ function formatScheduler(): string {
   const startUnlessTimerStopped = (task: Task): string =>
     `if systemctl --quiet is-active ${getUnitNameToEnable(task)}; then ${start(task)}; fi`;
   const script = [
-    `[ -n "$(find /run/${MARKER_FOLDER}/${MARKER_FILES.monitoring} -mmin -1.5 2>/dev/null)" ] || ${start('status')};`,
+    `if [ -z "$(find /run/${MARKER_FOLDER}/${MARKER_FILES.monitoring} -mmin -1.5 2>/dev/null)" ]; then ${start('status')};`,
+    // The status service does not run again, so it could not clear its own failure.
+    `else systemctl reset-failed ${serviceName('status')} 2>/dev/null; fi;`,
     `[ -e /run/${MARKER_FOLDER}/${MARKER_FILES.active} ] || exit 0;`,
     'case $(date -u +%H:%M) in',
     `*:00) ${startUnlessTimerStopped('backup')} ;;`,

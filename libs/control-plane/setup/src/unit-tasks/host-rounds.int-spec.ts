@@ -57,7 +57,7 @@ await describeWith(requireEtcd(), 'the rounds of three hosts', () => {
       readEtcdConnection: () => Promise.resolve({ endpoints: [etcd.endpoints[index]!] }),
       withCluster: (_access, work) =>
         isStoreDown
-          ? Promise.reject(new StorageError('storage.unreachable', 'The store is down.'))
+          ? Promise.reject(new StorageError('storage.unreachable', 'The store is down.', { retryable: true }))
           : work(prod.cluster, 'prod'),
     };
     return context as UnitContext;
@@ -121,15 +121,20 @@ await describeWith(requireEtcd(), 'the rounds of three hosts', () => {
     expect([await pass(2), pings]).toEqual([[1], ['1', '1']]);
   });
 
-  it('stop moving the work if no host reaches the channel', async () => {
+  it('stop moving the work if no host reaches the channel, and ping from the first that does again', async () => {
     hostsWithoutChannel = ALL;
     expect([await pass(2), await pass(1), await pass(1)]).toEqual([[2], [2], [2]]);
+    hostsWithoutChannel = [1, 2];
+    expect([await pass(3), pings]).toEqual([[2], ['0']]);
   });
 
   it('report an outage of the store, also while the active host is lost', async () => {
     isStoreDown = true;
     await pass(3, [1, 2], false);
     expect(new Set(pings)).toEqual(new Set(['1/fail', '2/fail']));
+    // The active host might still have changes in memory, so it gets one more round.
+    isStoreDown = false;
+    expect([await pass(1, [1, 2], false), await pass(1, [1, 2], false)]).toEqual([[], [1]]);
   });
 
   it('replace a host whose member has stopped before its next segment is due', async () => {

@@ -23,11 +23,13 @@ import {
   ROSTER_TOPIC,
 } from './roster.ts';
 import { openStateFile } from './state-files.ts';
-import { findDeadline, findTakeoverReason, readSegmentDueTime } from './takeover.ts';
+import { findDeadline, findTakeoverReason, readSegmentDueTime, type StandbyEvidence } from './takeover.ts';
 import { type UnitContext, withClusterInStore } from './unit-context.ts';
 
 /** A standby host monitors this often, so that an intruder on the active host cannot stop all monitoring. */
 const STANDBY_MONITORING_MS = 10 * MINUTE_MS;
+/** While the active host fails, a standby host monitors often enough for the grace time of a heartbeat. */
+const RELIEF_MONITORING_MS = 3 * MINUTE_MS;
 /** A host keeps monitoring for this long after it was blocked, because another host can overwrite its withdrawal. */
 const WITHDRAWAL_MS = 2.5 * MINUTE_MS;
 
@@ -51,9 +53,10 @@ export class HostRounds {
   #roster: Roster = { installed: [] };
   #answeringIds: readonly string[] = [];
   #segmentDueMs = 0;
-  #replacedAtMs = 0;
+  #replacement: StandbyEvidence['replacement'];
   #blockedAtMs = 0;
   #monitoredAtMs = 0;
+  #hadOutage = false;
 
   constructor(context: UnitContext) {
     this.#context = context;
@@ -94,6 +97,7 @@ export class HostRounds {
     } catch (error) {
       if (!isKlosetError(error) || context.signal.aborted) throw error;
       context.report.warn(describeError(error));
+      this.#hadOutage = error.retryable;
       outcome = { hasSucceeded: false, isStoreUnreachable: error.retryable };
       // Without the store, a host cannot know whether another has reported the outage.
       if ((!options.canFollow || this.standbyMs === 0) && options.skipsMonitoring !== true)
@@ -108,22 +112,25 @@ export class HostRounds {
 
   async #findRole(cluster: Cluster, facts: HostFacts, { canFollow }: RoundOptions): Promise<void> {
     const { report } = this.#context;
-    const previousHost = this.#roster.host;
+    const { host: previousHost, fault: previousFault } = this.#roster;
     this.#roster = parseRoster(await this.#pollRoster(cluster));
     if (canFollow && !this.#isActive) {
-      if (previousHost === facts.host) this.#replacedAtMs = Date.now();
+      if (previousHost === facts.host)
+        this.#replacement = { atMs: Date.now(), wasFailing: previousFault === 'failing' };
       if (!this.isChangeLogCurrent) this.#segmentDueMs = await readSegmentDueTime(cluster);
     }
     const answeringIds =
       facts.members?.flatMap(({ id, isAnswering }) => (isAnswering ? id : [])) ?? this.#answeringIds;
     const evidence = {
       facts,
-      segmentDueMs: this.#segmentDueMs,
+      // After an outage, the active host gets one round to store its buffered changes, which etcd may have compacted.
+      segmentDueMs: this.#hadOutage ? Infinity : this.#segmentDueMs,
       lostMemberIds: this.#answeringIds.filter((id) => !answeringIds.includes(id)),
-      replacedAtMs: this.#replacedAtMs,
+      replacement: this.#replacement,
       nowMs: Date.now(),
     };
     this.#answeringIds = answeringIds;
+    this.#hadOutage = false;
     let reason: string | undefined;
     await this.#updateRoster(cluster, (roster) => {
       reason = canFollow && roster.host !== facts.host ? findTakeoverReason(roster, evidence) : undefined;
@@ -159,9 +166,10 @@ export class HostRounds {
     const members = isStandby ? undefined : facts.members;
     if (members !== undefined)
       await this.#updateRoster(cluster, (roster) => markDepartures(roster, members, nowMs));
+    const intervalMs = this.#roster.fault === 'failing' ? RELIEF_MONITORING_MS : STANDBY_MONITORING_MS;
     const isMonitoringDue =
       !isStandby ||
-      Math.abs(nowMs - this.#monitoredAtMs) >= STANDBY_MONITORING_MS - MINUTE_MS / 2 ||
+      Math.abs(nowMs - this.#monitoredAtMs) >= intervalMs - MINUTE_MS / 2 ||
       nowMs - this.#blockedAtMs < WITHDRAWAL_MS ||
       (await hasOpenFailure(context));
     let outcome: MonitoringOutcome = { hasSucceeded: true };

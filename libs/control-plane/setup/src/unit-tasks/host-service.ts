@@ -60,7 +60,7 @@ export async function runHostService(unitContext: UnitContext): Promise<boolean>
 }
 
 /** A standby host has a round just after the active host's deadline. The random part keeps the standby hosts apart. */
-export function choosePauseMs(roundMs: number, standbyMs: number): number {
+function choosePauseMs(roundMs: number, standbyMs: number): number {
   if (standbyMs > 0 && standbyMs <= MINUTE_MS) return standbyMs + Math.random() * 10_000;
   return Math.max(1000, MINUTE_MS - roundMs);
 }

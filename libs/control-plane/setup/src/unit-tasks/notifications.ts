@@ -78,7 +78,13 @@ export async function monitorCluster(
   const request = await findOpenBackupRequest(cluster, journal);
   for (const { cause } of list.problems) context.report.warn(cause);
   const outageIds = new Set(list.problems.filter(isOutage).map(({ id }) => id));
-  const outage = list.problems.filter(({ id, causedBy }) => outageIds.has(causedBy ?? id));
+  const outage = list.problems
+    .filter(({ id, causedBy }) => outageIds.has(causedBy ?? id))
+    .map((problem) =>
+      isOutage(problem) && problem.endedAt === undefined
+        ? { ...problem, cause: `${probe.host} reports: ${problem.cause}` }
+        : problem,
+    );
   const isOutageDelivered = await notifyOfOutage(context, { ...list, problems: outage, pending: [] });
   // The consequences of the outage stay in this list. They fail the heartbeat, but are no incidents of their own.
   const problems = list.problems.filter((problem) => !isOutage(problem));

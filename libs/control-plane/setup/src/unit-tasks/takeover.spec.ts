@@ -17,7 +17,6 @@ const EVIDENCE: StandbyEvidence = {
   facts: READY,
   segmentDueMs: NOW + 1000,
   lostMemberIds: [],
-  replacedAtMs: 0,
   nowMs: NOW,
 };
 
@@ -43,10 +42,26 @@ describe('a standby host', () => {
     ],
     ["the active host's member is lost", {}, { lostMemberIds: ['a1'] }, true],
     ['another member is lost', {}, { lostMemberIds: ['a3'] }, false],
-    ['the active host is blocked', { fault: 'blocked' }, { replacedAtMs: NOW }, true],
+    [
+      'the active host is blocked',
+      { fault: 'blocked' },
+      { replacement: { atMs: NOW, wasFailing: true } },
+      true,
+    ],
     ['both hosts are blocked', { fault: 'blocked' }, { facts: BLOCKED }, false],
     ['the active host is failing', { fault: 'failing' }, {}, true],
-    ['it has just failed in the same way', { fault: 'failing' }, { replacedAtMs: NOW - 60_000 }, false],
+    [
+      'it has just failed in the same way',
+      { fault: 'failing' },
+      { replacement: { atMs: NOW, wasFailing: true } },
+      false,
+    ],
+    [
+      'it was just replaced for another reason',
+      { fault: 'failing' },
+      { replacement: { atMs: NOW, wasFailing: false } },
+      true,
+    ],
     [
       'it runs an API server, and the active host only etcd',
       {},

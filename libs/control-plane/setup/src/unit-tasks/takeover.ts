@@ -23,8 +23,8 @@ export interface StandbyEvidence {
   readonly segmentDueMs: number;
   /** The members that answered this host in its previous round, and do not now. */
   readonly lostMemberIds: readonly string[];
-  /** When this host last lost the work to another. */
-  readonly replacedAtMs: number;
+  /** When this host last lost the work to another, and whether it had the fault `failing` then. */
+  readonly replacement?: { readonly atMs: number; readonly wasFailing: boolean } | undefined;
   readonly nowMs: number;
 }
 
@@ -38,7 +38,7 @@ export function findDeadline({ host, atMs = 0 }: Roster, segmentDueMs: number, n
 /** @returns why this host takes over, or undefined if it stays on standby */
 export function findTakeoverReason(
   roster: Roster,
-  { facts, segmentDueMs, lostMemberIds, replacedAtMs, nowMs }: StandbyEvidence,
+  { facts, segmentDueMs, lostMemberIds, replacement, nowMs }: StandbyEvidence,
 ): string | undefined {
   const { host, fault } = roster;
   if (facts.members === undefined) return undefined;
@@ -48,9 +48,10 @@ export function findTakeoverReason(
   const memberId = findInstalledHost(roster, host)?.memberId;
   if (lostMemberIds.some((id) => id === memberId)) return `the etcd member of ${host} has stopped answering`;
   if (fault === 'blocked') return `${host} cannot take a backup`;
-  if (nowMs - replacedAtMs < FAILURE_MEMORY_MS) return undefined;
-  if (fault === 'failing') return `the follower or the notifications of ${host} have failed`;
-  return facts.isApiServerOnly && memberId !== undefined
+  const wasJustReplaced = replacement !== undefined && nowMs - replacement.atMs < FAILURE_MEMORY_MS;
+  if (fault === 'failing' && !(wasJustReplaced && replacement.wasFailing))
+    return `the follower or the notifications of ${host} have failed`;
+  return facts.isApiServerOnly && memberId !== undefined && !wasJustReplaced
     ? `the snapshots of ${host} lack the keys of Kubernetes`
     : undefined;
 }

@@ -1,3 +1,4 @@
+import { isKlosetError } from '@etcd-kloset/errors';
 import { findNewestSnapshot, requireNextEpochNotStarted } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
 import { pollUntil } from '@etcd-kloset/timing';
@@ -38,6 +39,10 @@ export async function testJoin(context: UnitContext): Promise<boolean> {
     const newest = await findNewestSnapshot(cluster, ({ source }) => source === 'cluster');
     return { etcdClusterId: newest?.etcd.clusterId, keyWarning };
   }).catch((error: unknown): JoinTest => {
+    if (isKlosetError(error) && error.code === 'key.ended')
+      throw new SetupError('setup.host-failed', error.message, {
+        advice: 'Run `etcd-kloset setup` for all hosts with the owner key, and then write a new join file.',
+      });
     if (!isStorageError(error) || !error.retryable) throw error;
     return { outage: error.message };
   });

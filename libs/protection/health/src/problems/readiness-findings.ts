@@ -86,7 +86,10 @@ export function* findReadinessProblems(
 }
 
 function buildBlockedFinding(obstacles: readonly Obstacle[], readyHosts: readonly string[]): Finding {
-  const { host, since, message, advice } = obstacles[0]!;
+  const { since } = obstacles[0]!;
+  // A lost quorum explains more than one host's stopped member.
+  const { host, message, advice } =
+    obstacles.find(({ code }) => code === 'etcd.no-leader' || code === 'etcd.timeout') ?? obstacles[0]!;
   const hosts = formatTruncatedList(obstacles.map((each) => each.host).sort());
   const takeover = readyHosts.length === 0 ? '' : `, but ${formatTruncatedList(readyHosts)} can`;
   return {
@@ -112,7 +115,7 @@ function buildMemberFinding({
         ...place,
         code: 'etcd.member-down',
         cause: `The etcd member ${host} does not answer.`,
-        remedy: `Start its host and etcd. If the host is permanently lost, run \`etcdctl member remove ${memberId}\`.`,
+        remedy: `Start its host and etcd. If the host is permanently lost, run \`etcdctl member remove ${memberId}\`, which needs a quorum.`,
       };
     case 'not-installed':
       return {
