@@ -2,8 +2,8 @@
 import { DEFAULT_SETUP_POLICY } from '@etcd-kloset/kloset';
 
 /** In dollars a month: everything except the standby hosts and the segments. */
-const FIXED_DOLLARS = 1.65;
-const DOLLARS_PER_STANDBY_HOST = 0.125;
+const FIXED_DOLLARS = 1.4;
+const DOLLARS_PER_STANDBY_HOST = 0.29;
 /** One segment a minute is uploaded, read by the monitors, merged, checked and deleted. */
 const DOLLARS_PER_SEGMENT_A_MINUTE = 0.3;
 
