@@ -22,9 +22,10 @@ import {
   type Roster,
   ROSTER_TOPIC,
 } from './roster.ts';
+import { RosterReader } from './roster-reader.ts';
 import { openStateFile } from './state-files.ts';
 import { findDeadline, findTakeoverReason, readSegmentDueTime, type StandbyEvidence } from './takeover.ts';
-import { type UnitContext, withClusterInStore } from './unit-context.ts';
+import { type UnitContext } from './unit-context.ts';
 
 /** A standby host monitors this often, so that an intruder on the active host cannot stop all monitoring. */
 const STANDBY_MONITORING_MS = 10 * MINUTE_MS;
@@ -48,7 +49,7 @@ interface RoundOptions {
 
 export class HostRounds {
   readonly #context: UnitContext;
-  readonly #pollRoster = createMonitoringRecordPoller(ROSTER_TOPIC);
+  readonly #rosterReader: RosterReader;
   readonly #pollNotifierState = createMonitoringRecordPoller('notified');
   #roster: Roster = { installed: [] };
   #answeringIds: readonly string[] = [];
@@ -60,6 +61,7 @@ export class HostRounds {
 
   constructor(context: UnitContext) {
     this.#context = context;
+    this.#rosterReader = new RosterReader(context);
   }
 
   /** For how much longer another host is known to work. It is 0 on the active host. */
@@ -87,8 +89,8 @@ export class HostRounds {
     let hasDeparted = hadDeparted && facts.members === undefined;
     try {
       if (!hasDeparted)
-        await withClusterInStore(context, async (cluster, name) => {
-          await this.#findRole(cluster, facts, options);
+        await this.#rosterReader.withRoster(async (roster, cluster, name) => {
+          await this.#findRole(cluster, roster, facts, options);
           hasDeparted =
             facts.members === undefined &&
             findInstalledHost(this.#roster, facts.host)?.leftAtMs !== undefined;
@@ -110,10 +112,15 @@ export class HostRounds {
     return { role: 'departed', facts, hasSucceeded: await notifyChannelsOfUnitOutcome(context, undefined) };
   }
 
-  async #findRole(cluster: Cluster, facts: HostFacts, { canFollow }: RoundOptions): Promise<void> {
+  async #findRole(
+    cluster: Cluster,
+    storedRoster: Roster,
+    facts: HostFacts,
+    { canFollow }: RoundOptions,
+  ): Promise<void> {
     const { report } = this.#context;
     const { host: previousHost, fault: previousFault } = this.#roster;
-    this.#roster = parseRoster(await this.#pollRoster(cluster));
+    this.#roster = storedRoster;
     if (canFollow && !this.#isActive) {
       if (previousHost === facts.host)
         this.#replacement = { atMs: Date.now(), wasFailing: previousFault === 'failing' };
