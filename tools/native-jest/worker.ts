@@ -16,6 +16,8 @@ import { toTestResult } from './test-result.ts';
 // Child processes of tests must not inherit the malloc settings.
 for (const name of Object.keys(MALLOC_SETTINGS)) Reflect.deleteProperty(process.env, name);
 let isFirstFile = true;
+/** A suite may replace `Date` for all of its tests. */
+const readRealTime = Date.now;
 const mocker = new ModuleMocker(globalThis);
 const timers = new ModernFakeTimers({
   global: globalThis,
@@ -51,7 +53,7 @@ addEventHandler((event) => {
 
 /** Jest reports a file only when it has finished, which takes many minutes in a campaign. */
 function printResult({ name, errors, startedAt }: Circus.TestEntry): void {
-  const seconds = ((Date.now() - (startedAt ?? 0)) / 1000).toFixed(0);
+  const seconds = ((readRealTime() - (startedAt ?? 0)) / 1000).toFixed(0);
   const causes = errors.map((error: unknown) => formatError(Array.isArray(error) ? error[0] : error));
   console.error(
     [`test: ${causes.length > 0 ? 'failed' : 'passed'} in ${seconds} s: ${name}`, ...causes].join('\n'),

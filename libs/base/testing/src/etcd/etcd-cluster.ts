@@ -165,12 +165,19 @@ export class EtcdCluster {
   /** Adds a learner, starts it and waits until it serves clients. */
   async addLearner(): Promise<EtcdMember> {
     const learner = await this.#newMember(`learner-${this.members.length + 1}`);
-    await this.etcdctl(['member', 'add', learner.name, '--learner', `--peer-urls=${learner.peerUrl}`], {
-      member: 0,
-    });
+    const member = this.members.findIndex(({ running }) => running);
+    const { stdout } = await this.etcdctl(
+      ['member', 'add', learner.name, '--learner', `--peer-urls=${learner.peerUrl}`],
+      { member },
+    );
     this.members.push(learner);
-    await learner.start({ until: 'serving', extraFlags: this.#buildInitialClusterFlags('existing') });
-    await this.#waitForMemberNames();
+    // etcd's own list omits the members that a test has removed.
+    const initialCluster = /ETCD_INITIAL_CLUSTER="(.*)"/.exec(stdout)![1]!;
+    await learner.start({
+      until: 'serving',
+      extraFlags: buildInitialClusterFlags(initialCluster, 'existing'),
+    });
+    await this.#waitForMemberNames(member);
     return learner;
   }
 
@@ -190,7 +197,10 @@ export class EtcdCluster {
     } = this.#options;
     for (let index = 1; index <= voterCount; index++)
       this.members.push(await this.#newMember(`member-${index}`));
-    const initialClusterFlags = this.#buildInitialClusterFlags('new');
+    const initialClusterFlags = buildInitialClusterFlags(
+      this.members.map((member) => `${member.name}=${member.peerUrl}`).join(','),
+      'new',
+    );
     await Promise.all(
       this.members.map((member) => member.start({ until: 'healthy', extraFlags: initialClusterFlags })),
     );
@@ -202,8 +212,8 @@ export class EtcdCluster {
   }
 
   /** Waits until every member has published its name, which happens after it starts serving clients. */
-  async #waitForMemberNames(): Promise<void> {
-    const listMembers = () => this.etcdctl(['member', 'list'], { member: 0 });
+  async #waitForMemberNames(member = 0): Promise<void> {
+    const listMembers = () => this.etcdctl(['member', 'list'], { member });
     await pollUntil(async () => !(await listMembers()).stdout.includes(', unstarted, '), {
       intervalMs: POLL_MS,
     });
@@ -230,11 +240,6 @@ export class EtcdCluster {
       ],
       reaper: this.#reaper,
     });
-  }
-
-  #buildInitialClusterFlags(state: 'new' | 'existing'): string[] {
-    const initialClusterValue = this.members.map((member) => `${member.name}=${member.peerUrl}`).join(',');
-    return ['--initial-cluster', initialClusterValue, '--initial-cluster-state', state];
   }
 
   #buildServerTlsFlags(): string[] {
@@ -264,4 +269,8 @@ export class EtcdCluster {
     if (!this.#isAuthEnabled || user === null) return undefined;
     return user ?? ROOT;
   }
+}
+
+function buildInitialClusterFlags(initialCluster: string, state: 'new' | 'existing'): string[] {
+  return ['--initial-cluster', initialCluster, '--initial-cluster-state', state];
 }
