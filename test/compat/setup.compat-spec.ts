@@ -344,6 +344,15 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     });
   });
 
+  it.each(['--remove --yes', '--check', '--write-join-file trial.json'])(
+    'refuses %s for the hosts of another cluster',
+    async (words) => {
+      const { code, stderr } = await setup('--cluster', 'trial', ...words.split(' '));
+      expect([code, stderr]).toEqual([1, expect.stringContaining('cp1 has the cluster prod, not trial')]);
+      expect(globSync(['cp*/etc/etcd-kloset/writer.key', 'trial.json'], { cwd: folder })).toHaveLength(3);
+    },
+  );
+
   describe('with a join file', () => {
     const join = (file: string): Promise<CommandResult> =>
       runCommand(
@@ -380,6 +389,11 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       const { code, stderr } = await joinWithChange(change);
       expect([code === 0, stderr]).toEqual([false, expect.stringMatching(message)]);
       expect(globSync('cp3/etc/etcd-kloset', { cwd: folder })).toEqual([]);
+    });
+
+    it('refuses a file of another store than --store-id', async () => {
+      const { code, stderr } = await setup('--join', 'join.json', '--store-id', '0'.repeat(32));
+      expect([code, stderr]).toEqual([1, expect.stringContaining('the join file has the store id')]);
     });
 
     it('refuses a host of another etcd cluster', async () => {

@@ -13,6 +13,7 @@ import { RUN_AGAIN } from './install.ts';
 import { type JoinFile } from './join-file.ts';
 import { type HostFiles } from './pending-installation.ts';
 import { hasStoreConfigured } from './plan.ts';
+import { requireSelectedCluster } from './selected-cluster.ts';
 import { type Session } from './session.ts';
 import { runTestTask } from './trial.ts';
 import { type JoinTest, MEMBER_WAIT } from './unit-tasks/test-join.ts';
@@ -48,13 +49,15 @@ async function planAndTest(
   { files, etcdClusterId }: JoinFile,
 ): Promise<HostFiles> {
   const template = parseEnvironmentFile(files[CONFIG_FILES.variables]!);
+  requireSelectedCluster(session.options, 'the join file', template);
   const isDifferent = (name: string): boolean => (host.variables[name] ?? template[name]) !== template[name];
   if (isDifferent('ETCD_KLOSET_STORE_ID') || isDifferent('ETCD_KLOSET_CLUSTER'))
     throw new SetupError(
       'setup.conflict',
       `${host.name} backs up to another store or under another name than the join file has`,
       {
-        advice: 'To replace that installation, run `etcd-kloset setup --remove` on the host first.',
+        advice:
+          "Use this cluster's own join file. Only if the cluster's backups have moved, run `etcd-kloset setup --remove` on the host first.",
       },
     );
   const foreignNames = await host.operations.listForeignVariables(template);

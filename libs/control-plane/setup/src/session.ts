@@ -10,6 +10,7 @@ import { type SetupKeys } from './setup-keys.ts';
 /** The options of `etcd-kloset setup`, whose help describes them. */
 interface SetupOptions {
   readonly store: string | undefined;
+  readonly storeId?: string | undefined;
   readonly cluster: string | undefined;
   readonly ssh: readonly string[];
   readonly heartbeat: string | undefined;

@@ -14,6 +14,7 @@ import { joinHosts } from './join.ts';
 import { hasStoreConfigured, type Plan, planSetup } from './plan.ts';
 import { describeRiskWithoutObjectLock, describeLock } from './protection.ts';
 import { writeRecoverySheet } from './recovery-sheet.ts';
+import { requireSelectedCluster } from './selected-cluster.ts';
 import { type Session, type SetupRequest, startSession } from './session.ts';
 import { checkTotalLoss, isMissingForTotalLoss } from './total-loss.ts';
 import { testAccessOnHosts } from './trial.ts';
@@ -29,6 +30,8 @@ export async function runSetup(request: SetupRequest): Promise<ExitCode> {
     if (options.printPolicy === true) return await printHostPolicy(session);
     const joinFile = options.join === undefined ? undefined : await readJoinFile(options.join, report.warn);
     return await withHosts(session, async (hosts, unreachable) => {
+      if (options.check === true || options.remove === true || options.writeJoinFile !== undefined)
+        for (const { name, variables } of hosts) requireSelectedCluster(options, name, variables);
       if (options.writeJoinFile !== undefined) return writeJoinFile(session, hosts, options.writeJoinFile);
       if (options.check !== true) {
         const exitCode = await changeHosts(session, hosts, joinFile);
