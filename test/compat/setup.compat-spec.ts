@@ -408,6 +408,14 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       expect([code, stdout]).toEqual([1, expect.stringMatching(/FAILED +store[^]*The units are installed/)]);
     });
 
+    it('blames a channel that is down, and not the store', async () => {
+      const [closedPort] = await reserveFreePorts(1);
+      const { code, stdout } = await joinWithChange((text) =>
+        text.replace(`:${receiver.port}/ping`, `:${closedPort!}/ping`),
+      );
+      expect([code, stdout]).toEqual([1, expect.stringMatching(/ok +store[^]*FAILED +notify/)]);
+    });
+
     it("installs the same units with the host's own member, also from a file that Windows has saved", async () => {
       expect(await joinWithChange((text) => `\ufeff${text.replaceAll('\n', '\r\n')}`)).toMatchObject({
         code: 0,
@@ -448,6 +456,11 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     }).finally(() => follower.process.kill());
     expect((await follower.result).stderr).toMatch(/cp2 is the active host.*\nresuming/);
     expect(await runJson(['backup'], onHost(hosts[2]))).toMatchObject({ cluster: 'prod', proof: 'proven' });
+  });
+
+  it('writes the join file from another host if the first has no etcd', async () => {
+    const { code, stdout } = await setup('--write-join-file', 'join.json', '--json');
+    expect([code, JSON.parse(stdout)]).toEqual([0, { joinFile: 'join.json', host: 'cp2' }]);
   });
 
   it('sends one notification from all hosts when the backups have stopped, and fails the check', async () => {

@@ -1,7 +1,7 @@
 /* A join file has the configuration of an installed host, from which a new host installs itself. It is a stored format. */
 import { existsSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
-import { describeError, UsageError } from '@etcd-kloset/errors';
+import { describeError, isKlosetError, UsageError } from '@etcd-kloset/errors';
 import { CONFIG_FILES, parseEnvironmentFile } from '@etcd-kloset/hosts';
 import { readSecretFile } from '@etcd-kloset/kloset';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
@@ -33,24 +33,34 @@ function isCompleteConfiguration(files: Record<string, string>): boolean {
   );
 }
 
-/** Saves the configuration of the first host that has an installation. */
-export async function writeJoinFile(
-  { options, report }: Session,
+/** In the middle of a replacement, some of the hosts have an installation, but no etcd any more. */
+async function findWorkingHost(
+  { options, report, signal }: Session,
   hosts: readonly Host[],
-  file: string,
-): Promise<0> {
-  const host = hosts.find(({ settings }) => settings?.role === 'member');
-  if (host === undefined)
-    throw new SetupError('setup.not-installed', 'none of these hosts backs up a cluster', {
-      advice: 'Run `etcd-kloset setup` first, or name an installed host with --ssh.',
-    });
+): Promise<{ host: Host; clusterId: string }> {
+  for (const host of hosts.filter(({ settings }) => settings?.role === 'member'))
+    try {
+      const { clusterId } = await host.operations.inspectMember({ selector: options.member });
+      return { host, clusterId };
+    } catch (error) {
+      if (!isKlosetError(error) || signal.aborted) throw error;
+      report.warn(error.message);
+    }
+  throw new SetupError('setup.not-installed', 'none of these hosts backs up a cluster', {
+    advice: 'Name an installed host whose etcd is running with --ssh, or run `etcd-kloset setup` first.',
+  });
+}
+
+/** Saves the configuration of the first host that has an installation and reaches etcd. */
+export async function writeJoinFile(session: Session, hosts: readonly Host[], file: string): Promise<0> {
+  const { report } = session;
+  const { host, clusterId } = await findWorkingHost(session, hosts);
   if (detectStorageKind(host.variables['ETCD_KLOSET_STORE'] ?? '') === 'local')
     report.warn('the store is a folder, so a new host must mount it at the same path');
   // The host's key may have been retired, or its credentials revoked.
   const { keyWarning, outage } = JSON.parse(await runTestTask(host, host.files, 'test-join')) as JoinTest;
   if (keyWarning !== undefined) report.warn(keyWarning);
   if (outage !== undefined) report.warn(`the keys and credentials were not tested: ${outage}`);
-  const { clusterId } = await host.operations.inspectMember({ selector: options.member });
   const content: JoinFile = { format: FORMAT, etcdClusterId: clusterId, files: host.files };
   // Only an earlier join file is replaced, so that a wrong name cannot destroy the owner key.
   if (existsSync(file))

@@ -19,6 +19,11 @@ import { runTestTask } from './trial.ts';
 import { type JoinTest, MEMBER_WAIT } from './unit-tasks/test-join.ts';
 import { getUnitNameToEnable, listTasks, serviceName } from './units.ts';
 
+interface HostPlan extends Pick<JoinTest, 'outage'> {
+  readonly host: Host;
+  readonly files: HostFiles;
+}
+
 export async function joinHosts(
   session: Session,
   hosts: readonly Host[],
@@ -28,11 +33,11 @@ export async function joinHosts(
   requireNoForeignUnits(hosts);
   await requireSupportedSystemd(session, hosts);
   report.adviseOnFailure(() => `No host was changed. ${RUN_AGAIN}`);
-  const filesByHost = new Map<Host, HostFiles>();
-  for (const host of hosts) filesByHost.set(host, await planAndTest(session, host, joinFile));
+  const plans: HostPlan[] = [];
+  for (const host of hosts) plans.push(await planAndTest(session, host, joinFile));
   report.adviseOnFailure(() => `The setup is not complete. ${RUN_AGAIN}`);
   const checks: SetupCheck[] = [];
-  for (const [host, files] of filesByHost) checks.push(...(await installAndStart(host, files)));
+  for (const plan of plans) checks.push(...(await installAndStart(plan)));
   const names = hosts.map(({ name }) => name);
   const hasPassed = !checks.some(hasFailed);
   const verdict = hasPassed
@@ -47,7 +52,7 @@ async function planAndTest(
   session: Session,
   host: Host,
   { files, etcdClusterId }: JoinFile,
-): Promise<HostFiles> {
+): Promise<HostPlan> {
   const template = parseEnvironmentFile(files[CONFIG_FILES.variables]!);
   requireSelectedCluster(session.options, 'the join file', template);
   const isDifferent = (name: string): boolean => (host.variables[name] ?? template[name]) !== template[name];
@@ -106,7 +111,8 @@ async function planAndTest(
           "Use this cluster's own join file. After a recovery onto new hosts, run the `setup` command of the recovery sheet once.",
       },
     );
-  return { config, ...buildUnitFiles(settings, template['ETCD_KLOSET_STORE']!, session.archive) };
+  const unitFiles = buildUnitFiles(settings, template['ETCD_KLOSET_STORE']!, session.archive);
+  return { host, files: { config, ...unitFiles }, outage: test.outage };
 }
 
 function waitForMember(
@@ -118,7 +124,7 @@ function waitForMember(
   let lastError: unknown;
   const inspect = (): Promise<ClusterMember | undefined> =>
     operations.inspectMember(request).catch((error: unknown) => {
-      if (!isKlosetError(error) || !error.retryable) throw error;
+      if (!isKlosetError(error) || !(error.retryable || error.code === 'etcd.learner')) throw error;
       if (lastError === undefined) report.note(`waiting for etcd: ${error.message}`);
       lastError = error;
       return undefined;
@@ -129,20 +135,20 @@ function waitForMember(
   return pollUntil(inspect, { ...MEMBER_WAIT, onTimeout, signal });
 }
 
-async function installAndStart(host: Host, files: HostFiles): Promise<SetupCheck[]> {
+async function installAndStart({ host, files, outage }: HostPlan): Promise<SetupCheck[]> {
   const { name, operations } = host;
   await operations.install(files);
   await operations.enableUnits(listTasks('member').map(getUnitNameToEnable));
   await operations.commit();
-  const check = await operations.startUnit(serviceName('status')).then(
-    (): SetupCheck => ({
-      name: 'store',
-      status: 'passed',
-      detail: `${name} reaches etcd and the store, and has monitored the backups`,
-    }),
-    (error: unknown) => toFailedCheck('store', error),
+  const storeCheck: SetupCheck =
+    outage === undefined
+      ? { name: 'store', status: 'passed', detail: `${name} reaches etcd and the store` }
+      : { name: 'store', status: 'failed', detail: `${name}: ${outage}` };
+  const unitsCheck = await operations.startUnit(serviceName('status')).then(
+    () => checkUnits(host, 'member'),
+    (error: unknown) => toFailedCheck('units', error),
   );
-  return [check, ...(await testChannels(host, files)), await checkUnits(host, 'member')];
+  return [storeCheck, ...(await testChannels(host, files)), unitsCheck];
 }
 
 async function testChannels(host: Host, { config }: HostFiles): Promise<SetupCheck[]> {
