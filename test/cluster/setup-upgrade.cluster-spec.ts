@@ -87,6 +87,22 @@ describe('an installation of the previous release', () => {
     expect(await readAlarms(desk)).toEqual([]);
   });
 
+  it('restarts a service that has hung for ten minutes, but not before', async () => {
+    const active = await findActiveHost();
+    const standby = cluster().controlPlanes.find((host) => host !== active)!;
+    const readPidAfterHang = (minutes: number): Promise<string> =>
+      standby.sh(`touch -d '-${minutes} min' /run/etcd-kloset-follow/monitoring
+        systemctl start etcd-kloset-scheduler
+        while [ -n "$(systemctl show -P Job etcd-follow)" ]; do sleep 1; done
+        systemctl show -P MainPID etcd-follow`);
+    const pid = await standby.sh(
+      'systemctl kill --signal STOP etcd-follow; systemctl show -P MainPID etcd-follow',
+    );
+    expect(await readPidAfterHang(8)).toBe(pid);
+    expect(await readPidAfterHang(12)).not.toBe(pid);
+    await waitFor('a new round', () => standby.sh('test -e /run/etcd-kloset-follow/monitoring'));
+  });
+
   it.each([
     ['13:00', 'etcd-backup'],
     ['02:40', 'etcd-kloset-maintenance'],

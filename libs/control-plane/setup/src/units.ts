@@ -158,8 +158,13 @@ function formatScheduler(): string {
   const start = (task: Task): string => `systemctl start --no-block ${serviceName(task)}`;
   const startUnlessTimerStopped = (task: Task): string =>
     `if systemctl --quiet is-active ${getUnitNameToEnable(task)}; then ${start(task)}; fi`;
+  const findMarker = (minutes: string): string =>
+    `"$(find /run/${MARKER_FOLDER}/${MARKER_FILES.monitoring} -mmin ${minutes} 2>/dev/null)"`;
   const script = [
-    `if [ -z "$(find /run/${MARKER_FOLDER}/${MARKER_FILES.monitoring} -mmin -1.5 2>/dev/null)" ]; then ${start('status')};`,
+    `if [ -z ${findMarker('-1.5')} ]; then ${start('status')};`,
+    // A restart loses the buffered changes, so the limit is far above a round in which every request times out.
+    `if [ -n ${findMarker('+10')} ]; then echo "Restarting ${serviceName('follow')}, which hangs.";`,
+    `systemctl try-restart --no-block ${serviceName('follow')}; fi;`,
     // The status service does not run again, so it could not clear its own failure.
     `else systemctl reset-failed ${serviceName('status')} 2>/dev/null; fi;`,
     `[ -e /run/${MARKER_FOLDER}/${MARKER_FILES.active} ] || exit 0;`,
