@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { once } from 'node:events';
 import {
   appendFileSync,
   copyFileSync,
@@ -428,6 +429,38 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
         1,
       );
       expect(await runJson(['backup'], onHost(hosts[2]))).toMatchObject({ proof: 'proven' });
+    });
+
+    it('waits until a learner is promoted', async () => {
+      const changeMember = async (...words: string[]): Promise<string> =>
+        (await run(tools.etcdctl, ['--endpoints', hosts[1].endpoint, 'member', ...words])).stdout;
+      const [clientPort, peerPort] = (await reserveFreePorts(2)) as [number, number];
+      const output = await changeMember(
+        'add',
+        'cp4',
+        '--learner',
+        `--peer-urls=http://127.0.0.1:${peerPort}`,
+      );
+      const [, id, peers] = /Member +(\w+)[^]*INITIAL_CLUSTER="(.*)"/.exec(output)!;
+      const member = { name: 'cp4', clientPort, peerPort };
+      const flags = ['--initial-cluster-state=existing'];
+      const host = new SimulatedHost('kubeadm', `${folder}/learner`, member, peers, { tools, reaper, flags });
+      installFakeSystemd(host.root);
+      const words = ['setup', '--host-root', host.root];
+      try {
+        await host.withClient((client) => client.status());
+        const command = startCommand([...words, '--join', `${folder}/join.json`], host.environment);
+        expect(String(await once(command.process.stderr!, 'data'))).toMatch(
+          /waiting for etcd: .* is a learner/,
+        );
+        await eventually('the promotion', 60_000, () =>
+          changeMember('promote', id!).then(() => undefined, String),
+        );
+        expect(await command.result).toMatchObject({ code: 0 });
+      } finally {
+        await runCommand([...words, '--remove', '--yes'], host.environment);
+        await changeMember('remove', id!).finally(() => host.remove());
+      }
     });
   });
 
