@@ -3,6 +3,7 @@ import { type Variables } from '@etcd-kloset/hosts';
 import { redactUrl } from '@etcd-kloset/storage';
 import { SetupError } from './errors.ts';
 import { type Session } from './session.ts';
+import { findParameter } from './store-address.ts';
 
 /**
  * Refuses an installation or a join file of another cluster or store than the options name.
@@ -18,6 +19,7 @@ export function requireSelectedCluster(
   const comparisons = [
     ['cluster', cluster, variables['ETCD_KLOSET_CLUSTER']],
     ['store', toLocation(store), toLocation(variables['ETCD_KLOSET_STORE'])],
+    ['store endpoint', findEndpoint(store), findEndpoint(variables['ETCD_KLOSET_STORE'])],
     ['store id', storeId, variables['ETCD_KLOSET_STORE_ID']],
   ] as const;
   for (const [label, selected, configured] of comparisons)
@@ -25,6 +27,10 @@ export function requireSelectedCluster(
       throw new SetupError('setup.conflict', `${subject} has the ${label} ${configured}, not ${selected}`, {
         advice: 'Nothing was changed. Check --ssh, --cluster, --store and --store-id, and their variables.',
       });
+}
+
+function findEndpoint(address = ''): string | undefined {
+  return toLocation(findParameter(address, 'endpoint'));
 }
 
 /** Omits the parameters, because `setup` adds its own to the hosts' address. */
