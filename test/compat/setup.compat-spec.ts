@@ -233,6 +233,14 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       expect(readFileSync(file, 'utf8')).not.toContain(ownerKey);
   });
 
+  it('keeps the test object of a join, which other hosts may be reading at the same time', async () => {
+    const results = await Promise.all(
+      hosts.map((host) => startCommand(['run-unit', 'test-join'], onHost(host)).result),
+    );
+    expect(results.map(({ code }) => code)).toEqual([0, 0, 0]);
+    expect(await minio.request('GET', '/locked/prod/.setup-probe/unlocked')).toBe('probe\n');
+  });
+
   it("gives the hosts the pinned Node, and not the workstation's own", async () => {
     const ownNode = path.join(folder, 'node');
     copyFileSync(process.execPath, ownNode);
@@ -379,6 +387,11 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       expect(await setup('--write-join-file', 'join.json')).toMatchObject({ code: 0 });
       expect(statSync(`${folder}/join.json`).mode & 0o777).toBe(0o600);
       expect(await removeFromHost()).toMatchObject({ code: 0 });
+    });
+
+    it('leaves no program on a removed host that the command still names', async () => {
+      expect(await setup('--write-join-file', 'join.json')).toMatchObject({ code: 0 });
+      expect(globSync('cp3/var/lib/etcd-kloset/program', { cwd: folder })).toEqual([]);
     });
 
     it.each<[string, (text: string) => string, RegExp]>([

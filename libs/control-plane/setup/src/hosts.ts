@@ -24,8 +24,7 @@ export interface Host extends Installation {
 type UnreachableHosts = Parameters<typeof unreachableError>[0];
 
 /**
- * Connects to the hosts, inspects them and runs `work`. Unless the run only reads, every host must be reachable
- * and is locked first.
+ * Connects to the hosts, inspects them and runs `work`. Unless the run only reads, every host must be reachable.
  */
 export async function withHosts<Result>(
   session: Session,
@@ -37,7 +36,8 @@ export async function withHosts<Result>(
     name,
     operations,
   }: Pick<Host, 'name' | 'operations'>): Promise<Host> => {
-    if (changesHosts) await operations.lock(describeOperator(environment));
+    // Writing a join file needs the lock too, because a host has only one folder for tests.
+    if (options.check !== true) await operations.lock(describeOperator(environment));
     const installation = await operations.inspectInstallation();
     const { files: configTextByFileName } = installation;
     return {

@@ -93,35 +93,33 @@ export function combineDeleteProbes(probes: readonly Probe[]): Probe {
   );
 }
 
-/**
- * @returns whether the credentials can delete
- * @throws SetupError `setup.no-credentials` if they could not store a backup, or read its lock
- */
-export async function probeStorePermissions(
+async function withProbeFolder(
   address: string,
-  { signal, extendsLocks, ...credentials }: ProbeOptions,
-): Promise<Probe> {
-  if (!isBucketAddress(address)) return { answer: 'yes' };
-  const withProbeFolder = async (
-    url: string,
-    work: (storage: Storage) => Promise<unknown>,
-  ): Promise<void> => {
-    const folderAddress = toFolderAddress(url, '.setup-probe');
-    const storage = await openStorageWithRetry(folderAddress, credentials, {
-      signal,
-      giveUpAfterMs: RETRY_TIMEOUT_MS,
-    });
-    await work(storage).finally(() => storage.close());
-  };
-  const unlockedAddress = withObjectLockParameter(address, undefined);
+  { signal, extendsLocks: _extendsLocks, ...credentials }: ProbeOptions,
+  work: (storage: Storage) => Promise<unknown>,
+): Promise<void> {
+  const storage = await openStorageWithRetry(toFolderAddress(address, '.setup-probe'), credentials, {
+    signal,
+    giveUpAfterMs: RETRY_TIMEOUT_MS,
+  });
+  await work(storage).finally(() => storage.close());
+}
+
+/**
+ * This test deletes nothing, so several hosts can run it at once.
+ *
+ * @throws SetupError `setup.no-credentials` if the credentials could not store a backup, or read its lock
+ */
+export async function requireBackupPermissions(address: string, options: ProbeOptions): Promise<void> {
+  if (!isBucketAddress(address)) return;
   try {
     // A probe object may be impossible to delete, so every run uses the same names.
     if (findParameter(address, 'lock') !== undefined)
-      await withProbeFolder(address, (storage) => storage.put('locked', CONTENT));
-    await withProbeFolder(unlockedAddress, async (storage) => {
+      await withProbeFolder(address, options, (storage) => storage.put('locked', CONTENT));
+    await withProbeFolder(withObjectLockParameter(address, undefined), options, async (storage) => {
       await storage.put('unlocked', CONTENT);
       await storage.get('unlocked');
-      if (!extendsLocks) return;
+      if (!options.extendsLocks) return;
       await storage.lock?.getLock('unlocked');
       await storage.versions?.removed?.('', { failIfDenied: true });
     });
@@ -136,8 +134,19 @@ export async function probeStorePermissions(
       },
     );
   }
+}
+
+/**
+ * @returns whether the credentials can delete
+ * @throws the errors of {@link requireBackupPermissions}
+ */
+export async function probeStorePermissions(address: string, options: ProbeOptions): Promise<Probe> {
+  if (!isBucketAddress(address)) return { answer: 'yes' };
+  await requireBackupPermissions(address, options);
   try {
-    await withProbeFolder(unlockedAddress, (storage) => storage.delete('unlocked'));
+    await withProbeFolder(withObjectLockParameter(address, undefined), options, (storage) =>
+      storage.delete('unlocked'),
+    );
     return { answer: 'yes' };
   } catch (error) {
     if (!isStorageError(error)) throw error;

@@ -32,9 +32,10 @@ export async function runSetup(request: SetupRequest): Promise<ExitCode> {
     return await withHosts(session, async (hosts, unreachable) => {
       if (options.check === true || options.remove === true || options.writeJoinFile !== undefined)
         for (const { name, variables } of hosts) requireSelectedCluster(options, name, variables);
-      if (options.writeJoinFile !== undefined) return writeJoinFile(session, hosts, options.writeJoinFile);
       if (options.check !== true) {
-        const exitCode = await changeHosts(session, hosts, joinFile);
+        const exitCode = await (options.writeJoinFile === undefined
+          ? changeHosts(session, hosts, joinFile)
+          : writeJoinFile(session, hosts, options.writeJoinFile));
         // After a failure, the next attempt uses the uploaded program again.
         if (exitCode === 0)
           await runOnAll(session, hosts, ({ operations }) => operations.removeUploadedPrograms());

@@ -3,7 +3,7 @@ import { findNewestSnapshot, requireNextEpochNotStarted } from '@etcd-kloset/klo
 import { isStorageError } from '@etcd-kloset/storage';
 import { pollUntil } from '@etcd-kloset/timing';
 import { SetupError } from '../errors.ts';
-import { probeStorePermissions } from '../probe-permissions.ts';
+import { requireBackupPermissions } from '../probe-permissions.ts';
 import { type HostFacts, probeHost } from './probe-host.ts';
 import { type UnitContext, withClusterInStore } from './unit-context.ts';
 
@@ -35,7 +35,7 @@ export async function testJoin(context: UnitContext): Promise<boolean> {
   const result = await withClusterInStore(context, async (cluster): Promise<JoinTest> => {
     let keyWarning: string | undefined;
     await requireNextEpochNotStarted(cluster.store, cluster.ring, (warning) => (keyWarning = warning));
-    await probeStorePermissions(storeAddress, { extendsLocks: settings.extendsLocks, signal });
+    await requireBackupPermissions(storeAddress, { extendsLocks: settings.extendsLocks, signal });
     const newest = await findNewestSnapshot(cluster, ({ source }) => source === 'cluster');
     return { etcdClusterId: newest?.etcd.clusterId, keyWarning };
   }).catch((error: unknown): JoinTest => {
