@@ -348,10 +348,10 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
     const { status } = (
       await until(
         () => call(other, 'readCluster', 200, { params: { cluster: 'prod' } }),
-        ({ body }) => body.status.newestProven?.id === whole.id,
+        ({ body }) => body.status.newest?.id === id && body.status.newestProven?.id !== id,
       )
     ).body;
-    expect(status.newest?.id).toBe(id);
+    expect(status.newestProven?.id).toBe(whole.id);
     // The replica that reads the cluster logs the error.
     const lines = [...api.lines, ...other.lines];
     expect(lines.some((line) => line.includes('cannot be restored') && line.includes(id))).toBe(true);
