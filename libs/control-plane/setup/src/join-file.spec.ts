@@ -1,6 +1,6 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { temporaryFolder } from '@etcd-kloset/testing';
 import { readJoinFile } from './join-file.ts';
 
 /** Users keep their join file while their machine images get newer releases, so this content must always open. */
@@ -26,11 +26,7 @@ const FORMAT_1 = {
 
 describe('a join file of format 1', () => {
   const text = `${JSON.stringify(FORMAT_1, undefined, 2)}\n`;
-  let folder: string;
-  beforeAll(() => {
-    folder = mkdtempSync(path.join(tmpdir(), 'join-file-'));
-  });
-  afterAll(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder();
 
   it.each([
     ['as it was written', text],
