@@ -23,9 +23,12 @@ const MAX_DELAY_MS = 25 * HOUR_MS;
 /** Snapshots that follow each other more closely than this are a burst. */
 const BURST_MS = 5 * 60_000;
 
-/** A requested backup or an extra base snapshot fills a period without another snapshot, but displaces none. */
+/**
+ * A requested backup or an extra base snapshot fills a period without another snapshot, but displaces none. A backup with
+ * a lifetime of zero comes from the user's own scheduler, so it is a scheduled one.
+ */
 function isUnscheduled({ summary }: HistorySnapshot): boolean {
-  return summary !== undefined && (summary.keepForMs !== undefined || isExtraBaseSnapshot(summary));
+  return summary !== undefined && ((summary.keepForMs ?? 0) > 0 || isExtraBaseSnapshot(summary));
 }
 
 /** An etcd that has lost its data passes verification, but its snapshot must not displace one that has the data. */
@@ -107,7 +110,14 @@ export function chooseUndisputedSnapshots(
     each.summary && isExtraBaseSnapshot(each.summary) ? 0 : 1 + Number(isVerified(each));
   return [
     ...new Set(Array.from(createRuleEvaluator(rules)(snapshots, rank), ([snapshot]) => snapshot)),
-  ].filter((each) => !isUnscheduled(each) && !lateIds.has(each.id) && each.summary?.source !== 'file');
+  ].filter(
+    (each) =>
+      !isUnscheduled(each) &&
+      // Release 0.5 does not count a backup with a lifetime of zero as scheduled.
+      each.summary?.keepForMs === undefined &&
+      !lateIds.has(each.id) &&
+      each.summary?.source !== 'file',
+  );
 }
 
 /**

@@ -200,9 +200,22 @@ describe('forgetting', () => {
     expect(await keptIds({ daily: 3 })).toEqual([...scheduled, ...requested, newest]);
     clock.now = new Date(begin + 74.5 * HOUR);
     expect(await keptIds({ daily: 3 })).toEqual([...scheduled, requested[2], newest]);
-    const [alone] = await hourly([80], { keepForMs: 0 });
+    const [alone] = await hourly([80], { keepForMs: HOUR });
     const [last] = await hourly([100]);
     expect(await keptIds({ daily: 4 })).toEqual([...scheduled, newest, alone, last]);
+  });
+
+  it('protects backups with a lifetime of zero like scheduled ones', async () => {
+    const daily = await hourly([0, 24, 48], { keepForMs: 0 });
+    const flood = await hourly([48.01, 48.02, 48.03], { keepForMs: 0 });
+    expect(await keptIds({ last: 3 })).toEqual(expect.arrayContaining([...daily.slice(0, 2), ...flood]));
+  });
+
+  it("keeps a day's verified backup with a lifetime of zero, and not a later unverified one", async () => {
+    const [verified] = await hourly([1], { keepForMs: 0 });
+    await hourly([7], { keepForMs: 0, proof: 'unproven' });
+    const [newest] = await hourly([25], { keepForMs: 0 });
+    expect(await keptIds({ daily: 2 })).toEqual([verified, newest]);
   });
 
   it("keeps a day's last snapshot from before a loss of data, and not the empty one after it", async () => {
