@@ -124,6 +124,37 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
     expect(readdirSync(at('m1'))).toEqual(['member']);
   });
 
+  it('gives a member its recorded name and peer URL, so that another member can join it', async () => {
+    const cluster = await EtcdCluster.start();
+    try {
+      const member = cluster.members[0]!;
+      await cluster.etcdctl(['put', 'key', 'value']);
+      await program.runAndParseJson([
+        'backup',
+        ...owner,
+        '--cluster',
+        'live',
+        '--endpoints',
+        cluster.endpoints.join(),
+      ]);
+      await member.kill();
+      await member.removeData();
+      const recorded = { name: member.name, peerUrls: [member.peerUrl] };
+      expect(await program.runAndParseJson(restore('live', member.dataDir))).toMatchObject(recorded);
+      await member.start();
+      await cluster.addLearner();
+      const { stdout } = await cluster.etcdctl(['get', 'key', '--consistency=s'], { member: 1 });
+      expect(stdout).toContain('value');
+
+      const named = [...restore('live', at('named')), '--name', member.name];
+      expect(await program.runAndParseJson(named)).toMatchObject(recorded);
+      const unknown = await program.run([...restore('live', at('unknown')), '--name', 'other']);
+      expect(unknown.stderr).toMatch(/no member "other"[\s\S]*etcdctl member update/);
+    } finally {
+      await cluster.stop();
+    }
+  });
+
   it('warns before writing about the alarms that will be restored', async () => {
     const cluster = await EtcdCluster.start({ flags: ['--quota-backend-bytes=3000000'] });
     const file = at('alarmed.db');

@@ -18,7 +18,7 @@ const snapshot = (kubernetesKeys: number) =>
       id: '20261124t203716661z-e0c66143',
       cluster: 'it’s prod',
       revision: 617,
-      etcd: { version: '3.5.16' },
+      etcd: { version: '3.5.16', members: [{ id: 'a', name: 'm1', peerUrls: ['https://10.0.0.1:2380'] }] },
       kubernetes: kubernetesKeys === 0 ? undefined : { keys: kubernetesKeys, encrypted: [] },
     },
   }) as unknown as OpenedSnapshot;
@@ -85,9 +85,13 @@ describe('buildOtherMemberCommands', () => {
   });
 
   it('returns no commands for a single-member cluster', () => {
-    expect(buildOtherMemberCommands(snapshot(0), { ...plan, initialCluster: undefined }, options)).toEqual(
-      [],
-    );
+    expect(
+      buildOtherMemberCommands(
+        snapshot(0),
+        { ...plan, initialCluster: new Map([['m1', ['http://a:1']]]) },
+        options,
+      ),
+    ).toEqual([]);
   });
 });
 
@@ -110,7 +114,7 @@ describe('buildContainerRestoreCommands', () => {
       /ctr .* run .*src=\/var\/lib,dst=\/restore.* etcdctl snapshot restore \/restore\/2026/,
     );
     expect(commands).toMatch(
-      /--data-dir=\/restore\/etcd --name=m1 --initial-cluster=m1=http:\/\/localhost:2380 --initial-cluster-token=2026\S+ --initial-advertise-peer-urls=http:\/\/localhost:2380 --bump-revision=1000000000 --mark-compacted/,
+      /--data-dir=\/restore\/etcd --name=m1 --initial-cluster=m1=https:\/\/10.0.0.1:2380 --initial-cluster-token=2026\S+ --initial-advertise-peer-urls=https:\/\/10.0.0.1:2380 --bump-revision=1000000000 --mark-compacted/,
     );
     expect(commands).toContain('crictl images');
   });

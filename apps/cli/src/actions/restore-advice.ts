@@ -50,7 +50,6 @@ export function buildOtherMemberCommands(
 ): { name: string; command: string }[] {
   const { summary } = snapshot;
   const { initialCluster } = plan;
-  if (initialCluster === undefined) return [];
   const otherMemberNames = [...initialCluster.keys()].filter((name) => name !== plan.name);
   return otherMemberNames.map((name) => ({
     name,
@@ -90,10 +89,10 @@ export function listNextStepsForDataDir(
   alarms: readonly StoredAlarm[],
 ): string[] {
   const isKubernetes = isKubernetesSnapshot(summary);
-  const { name = 'default', initialCluster } = plan;
+  const { name, initialCluster } = plan;
   const isWalOutsideDataDir = plan.walDir !== undefined && plan.walDir.within === undefined;
   const dataAndWalFolders = [plan.dataDir, ...(isWalOutsideDataDir ? [plan.walDir] : [])];
-  const hasOtherMembers = (initialCluster?.size ?? 1) > 1;
+  const hasOtherMembers = initialCluster.size > 1;
   // The files get the owner of their folder, so only root-owned folders may need a chown.
   const rootOwnedFolders = dataAndWalFolders.filter(({ owner }) => (owner?.uid ?? process.getuid?.()) === 0);
   return [

@@ -302,7 +302,7 @@ async function restoreDataDirectory(
     ...listStepsBeforeStart(snapshot, dataDirPlan),
     ...listNextStepsForDataDir(snapshot, dataDirPlan, alarms),
   ];
-  const { tool, name, bumpRevision } = dataDirPlan;
+  const { tool, name, peerUrls, bumpRevision } = dataDirPlan;
   // --json: with --data-dir
   report.answer(
     {
@@ -312,7 +312,8 @@ async function restoreDataDirectory(
       storeId: snapshot.cluster.store.id,
       dataDir,
       walDir: walDir ?? null,
-      name: name ?? 'default',
+      name,
+      peerUrls,
       initialClusterToken: dataDirPlan.initialClusterToken,
       bumpRevision,
       markCompacted: bumpRevision > 0,
@@ -338,6 +339,7 @@ async function restoreDataDirectory(
           ['keys', formatPrefixSummary(snapshot)],
           ['store', snapshot.cluster.store.id],
           ['member', name],
+          ['peer URLs', peerUrls.join(', ')],
           ['cluster token', dataDirPlan.initialClusterToken],
           [
             'revision',

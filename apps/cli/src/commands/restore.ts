@@ -38,7 +38,7 @@ export const restoreOptions = {
   attachments: valueOption('DIR', "write the snapshot's attached files to this folder", undefined, {
     completes: 'folder',
   }),
-  name: valueOption('NAME', 'with --data-dir: the name of this member'),
+  name: valueOption('NAME', 'with --data-dir: the name of this member (default: as in the snapshot)'),
   initialCluster: valueOption(
     'NAME=URL,…',
     'with --data-dir: all members of the new cluster with their peer URLs',
@@ -49,7 +49,7 @@ export const restoreOptions = {
   ),
   initialAdvertisePeerUrls: valueOption(
     'URL,…',
-    'with --data-dir: the peer URLs of this member (default: as in --initial-cluster)',
+    'with --data-dir: the peer URLs of this member (default: as in --initial-cluster or the snapshot)',
   ),
   bumpRevision: valueOption(
     'N',

@@ -15,7 +15,11 @@ const summaryWith = (version: string, keys = 0): Summary =>
   ({
     id: '20261124t203716661z-e0c66143',
     encoding: 'rows',
-    etcd: { version, members: [], alarms: [] },
+    etcd: {
+      version,
+      members: [{ id: 'a', name: 'm1', learner: false, peerUrls: ['http://a:1'] }],
+      alarms: [],
+    },
     kubernetes: keys === 0 ? undefined : { keys, encrypted: [] },
   }) as unknown as Summary;
 

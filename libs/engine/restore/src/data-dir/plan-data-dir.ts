@@ -24,13 +24,13 @@ export interface DataDirOptions {
   readonly walDir?: string | undefined;
   /** Path or name of etcdutl, or of an etcdctl of 3.4 or 3.5. Default: the one on PATH. */
   readonly etcdutl?: string | undefined;
-  /** The member's name. Default: etcd's own, `default`. */
+  /** The member's name. Default: that of the member from which the snapshot was read. */
   readonly name?: string | undefined;
-  /** `m1=http://…:2380,m2=…`. Default: etcd's own, one member at http://localhost:2380. */
+  /** `m1=http://…:2380,m2=…`. Default: only this member. */
   readonly initialCluster?: string | undefined;
   /** Must be the same for all members. Default: a new one from `newClusterToken`. */
   readonly initialClusterToken?: string | undefined;
-  /** Default: the URLs of `name` in `initialCluster`. */
+  /** Default: the URLs of `name` in `initialCluster`, or else in the snapshot. */
   readonly initialAdvertisePeerUrls?: string | undefined;
   /** 0 disables the bump. Default: `computeSafeBump` for a Kubernetes snapshot, and no bump otherwise. */
   readonly bumpRevision?: number | undefined;
@@ -48,11 +48,10 @@ export interface DataDirPlan {
   readonly dataDir: TargetFolder;
   readonly walDir: WalFolder | undefined;
   readonly tool: RestoreTool;
-  readonly name: string | undefined;
-  /** Undefined means etcd's default, a single member. */
-  readonly initialCluster: InitialCluster | undefined;
+  readonly name: string;
+  readonly initialCluster: InitialCluster;
   readonly initialClusterToken: string;
-  readonly peerUrls: readonly string[] | undefined;
+  readonly peerUrls: readonly string[];
   /** If 0, the revision is unchanged and nothing is marked as compacted. */
   readonly bumpRevision: number;
   readonly warnings: readonly string[];
@@ -61,6 +60,7 @@ export interface DataDirPlan {
 
 /** The largest allowed revision bump. A revision is an int64, but JavaScript numbers are exact only up to this value. */
 const MAX_BUMP = Number.MAX_SAFE_INTEGER;
+const ETCD_DEFAULT_PEER_URL = 'http://localhost:2380';
 
 /**
  * Validates the options on their own, before a snapshot is opened.
@@ -183,7 +183,7 @@ export function resolveRestoreOptions(
   options: Omit<DataDirOptions, 'dataDir'>,
 ): RestoreChoices {
   return {
-    ...resolveMemberAndInitialCluster(options),
+    ...resolveMemberAndInitialCluster(options, findRecordedMember(summary, options)),
     initialClusterToken: options.initialClusterToken ?? newClusterToken(summary.id),
     bumpRevision: resolveRevisionBump(summary, options),
   };
@@ -194,8 +194,23 @@ export function resolveRevisionBump(summary: Summary, options: Omit<DataDirOptio
   return resolveBump(options, isKubernetesSnapshot(summary), summary.revision);
 }
 
+type RecordedMember = Summary['etcd']['members'][number];
+
+/** Finds the member of the snapshot that the options name. Without a name or URLs, that is the one that was backed up. */
+function findRecordedMember(
+  { etcd }: Pick<Summary, 'etcd'>,
+  { name, initialAdvertisePeerUrls }: Pick<DataDirOptions, 'name' | 'initialAdvertisePeerUrls'>,
+): RecordedMember | undefined {
+  const members = etcd.members.filter((member) => member.name !== '' && member.peerUrls.length > 0);
+  if (name !== undefined) return members.find((member) => member.name === name);
+  if (initialAdvertisePeerUrls !== undefined)
+    return members.find(({ peerUrls }) => peerUrls.includes(parsePeerUrls(initialAdvertisePeerUrls)[0]!));
+  return members.find(({ id }) => id === etcd.memberId) ?? members.find(({ learner }) => !learner);
+}
+
 function resolveMemberAndInitialCluster(
   options: Omit<DataDirOptions, 'dataDir'>,
+  recordedMember?: RecordedMember,
 ): Pick<RestoreChoices, 'name' | 'initialCluster' | 'peerUrls'> {
   const { name } = options;
   const peerUrls =
@@ -203,13 +218,9 @@ function resolveMemberAndInitialCluster(
       ? undefined
       : parsePeerUrls(options.initialAdvertisePeerUrls);
   if (options.initialCluster === undefined) {
-    // etcd's default initial cluster is one member named "default". A different name or URL requires an explicit initial cluster.
-    if (name === undefined && peerUrls === undefined) {
-      return { name, initialCluster: undefined, peerUrls };
-    }
-    const urls = peerUrls ?? ['http://localhost:2380'];
-    const initialCluster = new Map([[name ?? 'default', urls]]);
-    return { name: name ?? 'default', initialCluster, peerUrls: urls };
+    const onlyName = name ?? recordedMember?.name ?? 'default';
+    const urls = peerUrls ?? recordedMember?.peerUrls ?? [ETCD_DEFAULT_PEER_URL];
+    return { name: onlyName, initialCluster: new Map([[onlyName, urls]]), peerUrls: urls };
   }
   const initialCluster = parseInitialCluster(options.initialCluster);
   if (name === undefined && initialCluster.size > 1) {
@@ -270,6 +281,7 @@ export function collectDataDirNotices(
   return {
     warnings: [
       ...listSingleMemberWarnings(summary, options),
+      ...listUnknownPeerUrlWarnings(summary, options, choices),
       ...listGeneratedTokenWarnings(options, choices),
       ...listMissingBumpWarnings(summary, options),
       ...listToolTooOldWarnings(summary, tool),
@@ -290,7 +302,7 @@ function listGeneratedTokenWarnings(
   { initialClusterToken }: Omit<DataDirOptions, 'dataDir'>,
   choices: RestoreChoices,
 ): string[] {
-  if (initialClusterToken !== undefined || (choices.initialCluster?.size ?? 1) < 2) return [];
+  if (initialClusterToken !== undefined || choices.initialCluster.size < 2) return [];
   return [
     `this restore starts a new cluster with the token ${choices.initialClusterToken}: all other members need the same token. If another ` +
       'member was restored before this one, use the command that its restore printed, or pass its --initial-cluster-token (shown in the ' +
@@ -343,6 +355,21 @@ export function listSingleMemberWarnings(
   return [
     `the cluster had ${voterCount} voting members, but this restore creates a cluster of one. For more members, list all of them in ` +
       '--initial-cluster and restore each from this snapshot, or add them later with `etcdctl member add`',
+  ];
+}
+
+/** Warns if the peer URL is etcd's default, because a cluster stops when a second member cannot reach the first. */
+function listUnknownPeerUrlWarnings(
+  summary: Summary,
+  options: Omit<DataDirOptions, 'dataDir'>,
+  { name }: RestoreChoices,
+): string[] {
+  const isKnown =
+    options.initialCluster ?? options.initialAdvertisePeerUrls ?? findRecordedMember(summary, options);
+  if (isKnown !== undefined) return [];
+  return [
+    `the snapshot has no member ${JSON.stringify(name)}, so its peer URL is ${ETCD_DEFAULT_PEER_URL}, which no other host can reach. ` +
+      'Before you add a member, correct the URL with `etcdctl member update`, or restore with --initial-advertise-peer-urls',
   ];
 }
 

@@ -131,13 +131,10 @@ export function buildEtcdutlRestoreArguments(
     snapshotFile,
     `--data-dir=${dataDir}`,
     ...buildOptionalFlag('wal-dir', walDir),
-    ...buildOptionalFlag('name', choices.name),
-    ...buildOptionalFlag(
-      'initial-cluster',
-      choices.initialCluster && formatInitialCluster(choices.initialCluster),
-    ),
+    `--name=${choices.name}`,
+    `--initial-cluster=${formatInitialCluster(choices.initialCluster)}`,
     ...buildOptionalFlag('initial-cluster-token', choices.initialClusterToken),
-    ...buildOptionalFlag('initial-advertise-peer-urls', choices.peerUrls?.join(',')),
+    `--initial-advertise-peer-urls=${choices.peerUrls.join(',')}`,
     ...(choices.bumpRevision > 0 ? [`--bump-revision=${choices.bumpRevision}`, '--mark-compacted'] : []),
   ];
 }
