@@ -129,6 +129,11 @@ async function readClusterIntoDraft(
       (isExtraBaseSnapshot(job.data) ? EXTRA_BASE_FULL_EVERY_MS : undefined),
     labels: { ...definition.labels, ...job.data.labels },
     keepForMs: getKeepForMs(job.data),
+    request: {
+      job: job.data.backup,
+      trigger: job.data.trigger,
+      requesters: [job.data.requestedBy ?? [], job.data.alsoRequestedBy ?? []].flat(),
+    },
     attach: await resolveAttachments(definition, secretsConfig.folder),
     encryptedAttachments: [...attachments, ...hostFiles],
     spoolFolder: limits.spoolFolder,

@@ -97,6 +97,8 @@ function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined,
         ['permanently lost', loss && describeLoss(loss)],
         ['labels', Object.keys(labels).length === 0 ? undefined : formatLabels(labels)],
         ['requested lifetime', keepForMs === undefined ? undefined : formatPolicyDuration(keepForMs)],
+        ['job', summary.request && `${summary.request.job} (trigger: ${summary.request.trigger})`],
+        ['requested by', summary.request?.requesters.join(', ') || undefined],
         [
           'alarms',
           etcd.alarms.map(({ memberId, alarm }) => `${alarm} of ${memberId}`).join(', ') || undefined,

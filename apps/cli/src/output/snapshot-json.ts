@@ -35,6 +35,7 @@ export function toSnapshotDocument(summary: SnapshotSummary) {
     durationMs: summary.durationMs,
     labels: summary.labels,
     keepForMs: summary.keepForMs ?? null,
+    request: summary.request ?? null,
     etcd: {
       version: etcd.version ?? null,
       storageVersion: etcd.storageVersion ?? null,

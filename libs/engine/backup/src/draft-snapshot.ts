@@ -58,6 +58,7 @@ export interface BackupOptions extends Observer, AttachOptions {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** Marks a backup that was requested outside the schedule, and says how long retention keeps it. */
   readonly keepForMs?: number | undefined;
+  readonly request?: SnapshotSummary['request'];
   /**
    * Declares that the name refers to this cluster from now on. By default, the backup tries to detect whether
    * it is the same cluster.
@@ -350,8 +351,8 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
   return { ...draftResult, cluster, sink };
 }
 
-function buildLiveBackupMetadata({ cluster, labels = {}, keepForMs }: BackupOptions) {
-  return { clusterName: cluster, source: 'cluster', labels, keepForMs } as const;
+function buildLiveBackupMetadata({ cluster, labels = {}, keepForMs, request }: BackupOptions) {
+  return { clusterName: cluster, source: 'cluster', labels, keepForMs, request } as const;
 }
 
 async function withCertificateExpiry(

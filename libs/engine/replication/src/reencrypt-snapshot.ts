@@ -107,6 +107,7 @@ export async function reencryptSnapshot(options: ReencryptOptions): Promise<Snap
       lastUnambiguousId: sourceSummary.lastUnambiguousId,
       contestedBy: sourceSummary.contestedBy,
       clockOffsetMs: sourceSummary.clockOffsetMs,
+      request: sourceSummary.request,
       // Keep the size and checksum of the original stream, because a restore does not reproduce it byte for
       // byte.
       stream: originalStreamInfo,

@@ -100,6 +100,7 @@ export function toKeptSnapshot(
     tool,
     lastUnambiguousId,
     keepForMs,
+    request,
   } = summary;
   const snapshot: KeptSnapshot = {
     format,
@@ -124,6 +125,7 @@ export function toKeptSnapshot(
     tool,
     lastUnambiguousId,
     keepForMs,
+    request,
     etcd: { members: [], alarms: summary.etcd.alarms },
     buckets: [],
     hashKV: [],

@@ -250,6 +250,7 @@ function buildSummary(
     parent: parent.summary?.id,
     labels: { ...snapshotMetadata.labels },
     keepForMs: snapshotMetadata.keepForMs,
+    request: snapshotMetadata.request,
     attachments: attached.attachments,
     kubernetes: kubernetesFindings && {
       keys: kubernetesFindings.keys,

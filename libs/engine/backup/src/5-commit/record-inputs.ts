@@ -21,6 +21,7 @@ export interface SnapshotFacts {
   readonly isDoubted?: boolean | undefined;
   readonly labels: Readonly<Record<string, string>>;
   readonly keepForMs?: number | undefined;
+  readonly request?: SnapshotSummary['request'];
 }
 
 /** What a snapshot record needs besides the content of the etcd database, which is in {@link ScannedContent}. */

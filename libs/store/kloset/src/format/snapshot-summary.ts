@@ -135,6 +135,16 @@ export const summarySchema = z.object({
   restoredFrom: z.string().optional(),
   /** Set if the backup was requested outside the schedule: how long after `time` retention keeps it. */
   keepForMs: z.number().nonnegative().optional(),
+  /** Set if a worker of the services took the snapshot. */
+  request: z
+    .object({
+      /** The id of the backup job. */
+      job: z.string(),
+      trigger: z.string(),
+      /** The names of all requesters, including those of joined requests. */
+      requesters: z.array(z.string()),
+    })
+    .optional(),
   /** The original store and snapshot, for a copy that was re-encrypted with other keys. */
   copiedFrom: z.object({ store: z.string(), snapshot: z.string() }).optional(),
   labels: z.record(z.string(), z.string()),
