@@ -41,7 +41,7 @@ clusters:
     store: main
     endpoints: ['legacy.example.net:2379']
     auth: { user: backup, passwordFile: /etc/etcd-kloset/secrets/clusters/legacy/password }
-    schedule: { cron: '30 2 * * *', timeZone: Europe/Berlin }
+    schedule: { cron: '30 2 * * *', timeZone: Europe/Berlin, jitter: 30m }
     rpo: 26h
     labels: { team: platform, environment: prod }
 

@@ -359,7 +359,7 @@ controller:
     secretsFolder: declared
     # [{ namespaces: [payments-*], stores: [main], labels: { team: payments } }]
     rules: []
-    # [{ kind: kamaji, spec: { store: main, schedule: { cron: '17 * * * *' } } }]
+    # [{ kind: kamaji, spec: { store: main, schedule: { cron: '17 * * * *', jitterSeconds: 3600 } } }]
     discover: []
   # The namespaces in which the controller may read Secrets. They must exist. Default: all namespaces, or those of the rules if the owner key is mounted.
   secretNamespaces: []

@@ -3,9 +3,11 @@ import {
   type BackupJob,
   type BackupResult,
   CHUNKS_QUEUE,
+  type JobQueue,
   Staging,
   backupsQueue,
   openQueue,
+  setConcurrency,
 } from '@etcd-kloset/jobs/internal';
 import {
   BOOT,
@@ -18,14 +20,17 @@ import {
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Job, type Worker } from 'bullmq';
+import { BackupSlots } from './backup-slots.ts';
 import { type BackupContext } from './context.ts';
 import { processBackup } from './process-backup.ts';
+import { createStarvationGuard, deprioritizeRetry } from './queue-order.ts';
 
 /** Processes the `backups.<store>` queues. Each store has its own worker, so an unresponsive store does not block the others. */
 @Injectable()
 export class BackupProcessor extends QueueProcessor {
   readonly #copies: CopyQueues;
-  readonly #context: BackupContext;
+  readonly #context: Omit<BackupContext, 'slots'>;
+  readonly #backupQueues: Pick<JobQueue, 'close'>[] = [];
 
   constructor(@Inject(BOOT) boot: Boot) {
     super(boot);
@@ -48,35 +53,43 @@ export class BackupProcessor extends QueueProcessor {
     };
   }
 
-  process(job: Job<BackupJob, BackupResult>, token: string, signal: AbortSignal): Promise<BackupResult> {
-    return processBackup(this.#context, job, token, signal);
-  }
-
   protected startWorkers(): Worker[] {
-    const { config, log, stores } = this.boot;
+    const { config, log, redis, stores } = this.boot;
     const { concurrency, stores: storeNames = stores.names } = config.workers.snapshot;
     const { spoolFolder } = config.limits;
     if (spoolFolder !== undefined) mkdirSync(spoolFolder, { recursive: true, mode: 0o700 });
     return storeNames.map((store) => {
       const queueName = backupsQueue(store);
       log.info('Running backups for a store.', { store, queue: queueName });
-      const worker = startQueueWorker<typeof queueName, BackupResult>(
+      const warn = (error: unknown): void =>
+        log.warn('A queue reported an error.', { queue: queueName, error });
+      const queue = openQueue(redis, queueName, { onError: warn });
+      this.#backupQueues.push(queue);
+      const preventStarvation = createStarvationGuard(queue);
+      const slots = new BackupSlots(concurrency, (jobs) => setConcurrency(worker, jobs));
+      const worker: Worker<BackupJob, BackupResult> = startQueueWorker<typeof queueName, BackupResult>(
         this.boot,
         queueName,
         concurrency,
-        (job, token, signal) => this.process(job, token, signal),
+        async (job, token, signal) => {
+          await preventStarvation(job).catch(warn);
+          return processBackup({ ...this.#context, slots }, job, token, signal);
+        },
       );
       worker.on('completed', (job) => void this.#freeStagedChunksAndJobs(job));
       worker.on('failed', (job) => {
         // A job without `finishedOn` will be retried.
         if (job?.finishedOn !== undefined) void this.#freeStagedChunksAndJobs(job);
+        else if (job !== undefined) deprioritizeRetry(job).catch(warn);
       });
       return worker;
     });
   }
 
   protected async close(): Promise<void> {
-    await Promise.all([this.#context.chunks.close(), this.#copies.close()]);
+    await Promise.all(
+      [this.#context.chunks, this.#copies, ...this.#backupQueues].map((queue) => queue.close()),
+    );
     this.#context.staging.close();
   }
 

@@ -1,6 +1,8 @@
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   assertNotCancelled,
+  BACKUP_PRIORITY,
   backOffMs,
   type BackupJob,
   type BackupResult,
@@ -21,8 +23,10 @@ import {
 } from '@etcd-kloset/platform';
 import { DelayedError, type Job } from 'bullmq';
 import { isKlosetError, type KlosetError } from '@etcd-kloset/errors';
+import { NoSlotForLargeDatabase } from './backup-slots.ts';
 import { commitBackup } from './commit-backup.ts';
 import { type BackupContext, type BackupRun } from './context.ts';
+import { prioritizeCommit } from './queue-order.ts';
 import { readClusterAndStageChunks } from './read-cluster.ts';
 import { requestThroughStore } from './request-through-store.ts';
 import { requireWritableStore } from './require-writable-store.ts';
@@ -50,6 +54,11 @@ const UNREACHABLE = new Set([
   'backup.no-member',
 ]);
 
+/** How long the backup of a large database stays out of the queue after it has found no slot. */
+const LARGE_BACKUP_DELAY_MS = 3000;
+/** Limits the rate at which a worker looks through a queue that has only large databases. */
+const LARGE_BACKUP_PAUSE_MS = 250;
+
 /**
  * Processes a backup job, which runs twice. The `read` step reads the cluster and adds a child job per chunk.
  * The `commit` step runs once all children are done. No worker holds the job in between.
@@ -66,14 +75,24 @@ export async function processBackup(
   const backupJobContext: BackupRun = { ...context, job, token: jobLockToken };
   try {
     if (job.data.throughStore === true) return await requestThroughStore(backupJobContext);
-    if (job.data.step === 'read') await startAttempt(backupJobContext);
+    const isUrgent = job.priority === BACKUP_PRIORITY.urgent;
+    if (job.data.step === 'read') {
+      if (job.data.isLarge === true && context.slots.refusesLargeDatabase(isUrgent)) {
+        await assertNotCancelled(context.redis, job.data.backup);
+        throw new NoSlotForLargeDatabase();
+      }
+      await startAttempt(backupJobContext);
+    }
     return await runWithCancellationCheck(
       () => requireAttemptStillActive(backupJobContext),
       signal,
       async (cancellationSignal) => {
         if (job.data.step === 'read') {
           await requireWritableStore(backupJobContext);
-          await readClusterAndStageChunks(backupJobContext, cancellationSignal);
+          await context.slots.run(isUrgent, cancellationSignal, (waitForSlot) =>
+            readClusterAndStageChunks(backupJobContext, waitForSlot, cancellationSignal),
+          );
+          await prioritizeCommit(backupJobContext);
           // The store was reachable, so any earlier outage is over.
           await job.updateData({ ...job.data, step: 'commit', outageSince: undefined });
         }
@@ -121,6 +140,7 @@ async function requireAttemptStillActive({ redis, staging, job }: BackupRun): Pr
 /** Cleans up after a failure and decides how the job continues. @returns the error to throw to BullMQ */
 export async function cleanUpFailureAndPrepareRetry(run: BackupRun, error: unknown): Promise<unknown> {
   await discardStagedChunks(run);
+  if (error instanceof NoSlotForLargeDatabase) return await delayLargeBackup(run);
   if (!isKlosetError(error)) return error;
   if (UNREACHABLE.has(error.code)) await emitClusterUnreachableEvent(run, error);
   if (isStoreOutage(error)) return await delayJobForStoreOutage(run, error);
@@ -137,6 +157,14 @@ export async function cleanUpFailureAndPrepareRetry(run: BackupRun, error: unkno
     });
   }
   return error;
+}
+
+/** Lets the backups behind this one pass, and lets another worker take it. The delay does not count against the job's attempts. */
+async function delayLargeBackup({ job, token: jobLockToken }: BackupRun): Promise<DelayedError> {
+  if (job.data.isLarge !== true) await job.updateData({ ...job.data, isLarge: true });
+  await sleep(LARGE_BACKUP_PAUSE_MS);
+  await job.moveToDelayed(Date.now() + LARGE_BACKUP_DELAY_MS, jobLockToken);
+  return new DelayedError();
 }
 
 /** Frees the staged chunks of a failed read, which would take space from other backups until the retry. */

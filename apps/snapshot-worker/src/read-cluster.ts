@@ -16,6 +16,7 @@ import {
   type RegisteredCluster,
   type StoreOpenedForCluster,
 } from '@etcd-kloset/platform';
+import { type WaitForSlot } from './backup-slots.ts';
 import { stageDraft } from './commit-backup.ts';
 import { type BackupRun } from './context.ts';
 import { createInProcessSink, createStagingChunkSink } from './chunk-sinks.ts';
@@ -26,7 +27,11 @@ import { getKeepForMs } from '@etcd-kloset/platform';
  * The `read` step: spools the snapshot stream at etcd's full speed, stages the new rows as chunks as space
  * allows, and stages the draft for the `commit` step.
  */
-export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSignal): Promise<void> {
+export async function readClusterAndStageChunks(
+  run: BackupRun,
+  waitForSlot: WaitForSlot,
+  signal: AbortSignal,
+): Promise<void> {
   const { job, metrics, redis, stores, telemetry } = run;
   const { backup: backupId, attempt: attemptId, cluster, store } = job.data;
   const startedAt = performance.now();
@@ -49,6 +54,7 @@ export async function readClusterAndStageChunks(run: BackupRun, signal: AbortSig
           definition,
           openedStore,
           progressReporter,
+          waitForSlot,
           readStepSignal,
         );
         progressReporter.setStage('wait');
@@ -99,6 +105,7 @@ async function readClusterIntoDraft(
   definition: RegisteredCluster,
   { store, ring, overridesAddressLock }: StoreOpenedForCluster,
   progressReporter: ProgressReporter,
+  waitForSlot: WaitForSlot,
   signal: AbortSignal,
 ): Promise<SnapshotDraft> {
   const { config, job, log, metrics, redis, registry } = run;
@@ -139,6 +146,7 @@ async function readClusterIntoDraft(
     spoolFolder: limits.spoolFolder,
     spoolBytes: limits.spoolBytes,
     stallTimeoutMs: limits.stallTimeout,
+    beforeReading: waitForSlot,
     signal,
     progress: (currentProgress) => progressReporter.recordProgress(currentProgress),
     note: (sentence) => log.debug(sentence),

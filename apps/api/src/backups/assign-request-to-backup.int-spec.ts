@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import {
+  BACKUP_PRIORITY,
   type BackupJob,
   keys,
   type RedisHandle,
@@ -50,6 +51,49 @@ await describeWith(requireRedis(), 'a backup request', (program) => {
   };
   const view = async ({ backup }: Dispatched): Promise<JobView | undefined> =>
     describeJob(redis, { job: (await queue.getJob(backup))!, queue });
+
+  describe('in a queue with the backups of other clusters', () => {
+    const askFor = (name: string, more: Partial<RequestJob>): Promise<Dispatched> => {
+      const request = { version: 1, request: randomUUID(), cluster: name, trigger: 'api', ...more } as const;
+      return assignRequestToBackup(redis, queue, { ...CLUSTER, name }, request);
+    };
+    const takeAll = async (): Promise<string[]> => {
+      const clusters: string[] = [];
+      for (let job = await take(); job !== undefined; job = await take()) clusters.push(job.data.cluster);
+      return clusters;
+    };
+
+    it('goes before schedules and extra base snapshots, which keep their order', async () => {
+      await askFor('scheduled', { trigger: 'schedule' });
+      await askFor('base', { trigger: 'queue', labels: EXTRA_BASE_LABELS });
+      await askFor('late', { trigger: 'catch-up' });
+      for (const trigger of ['api', 'queue', 'retry'] as const) await askFor(trigger, { trigger });
+      expect(await takeAll()).toEqual(['api', 'queue', 'retry', 'scheduled', 'base', 'late']);
+    });
+
+    it('moves a scheduled backup that it joins ahead of the others', async () => {
+      for (const name of ['other', 'a']) await askFor(name, { trigger: 'schedule' });
+      expect(await ask()).toMatchObject({ joined: true });
+      expect(await takeAll()).toEqual(['a', 'other']);
+    });
+
+    it('moves a retry that it has to wait for ahead of the schedules, also after a further failure', async () => {
+      await ask({ trigger: 'schedule' });
+      const retried = (await take())!;
+      const requeueAsRetry = async (): Promise<void> => {
+        await retried.moveToWait(TOKEN);
+        await retried.changePriority({ priority: BACKUP_PRIORITY.retry });
+      };
+      await requeueAsRetry();
+      await askFor('other', { trigger: 'schedule' });
+      expect(await ask()).toMatchObject({ joined: false });
+      expect((await take())?.id).toBe(retried.id);
+
+      await requeueAsRetry();
+      await startUnblockedBackups(redis, queue);
+      expect(await takeAll()).toEqual(['a', 'other']);
+    });
+  });
 
   it('waits behind a backup that has started, and later requests join the waiting one', async () => {
     const first = await ask();

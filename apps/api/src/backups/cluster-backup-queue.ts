@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import {
+  BACKUP_PRIORITY,
   type BackupJob,
   claimRunning,
   isCancelled,
@@ -67,8 +68,9 @@ export class ClusterBackupQueue {
       const unfinishedJobs = await this.#listUnfinished();
       for (const job of unfinishedJobs) {
         const mergedJobData = mergeRequestIntoJob(job.data, request, delayMs);
-        if (mergedJobData !== undefined && (await this.#tryUpdateUnstartedJob(job, mergedJobData)))
-          return job.data.backup;
+        if (mergedJobData === undefined || !(await this.#tryUpdateUnstartedJob(job, mergedJobData))) continue;
+        await raisePriority(job, choosePriority(request));
+        return job.data.backup;
       }
       // Scheduled requests are exempt from the limit. They have no labels and can join a waiting backup, so they exceed
       // it by at most one.
@@ -94,7 +96,7 @@ export class ClusterBackupQueue {
     const lastBackupId = await this.#readLastBackupId();
     if (lastBackupId === undefined) return;
     const [firstJob, ...laterJobs] = await this.#listUnfinishedUpTo(lastBackupId);
-    if (firstJob !== undefined) return scheduleFirstQueuedBackup(firstJob, laterJobs.length > 0);
+    if (firstJob !== undefined) return scheduleFirstQueuedBackup(firstJob, laterJobs);
     const lastJob = await jobWithState(this.#queue, lastBackupId);
     // The job is added before the claim, so a claim without a job means that Redis has lost the job.
     if (lastJob === undefined || isFinished(lastJob.state))
@@ -102,12 +104,12 @@ export class ClusterBackupQueue {
   }
 
   /**
-   * Starts a waiting backup if no unfinished backup precedes it. This covers the jobs that `startNextIfReady` misses: it
+   * Starts the first of the unfinished backups up to this one. This covers the jobs that `startNextIfReady` misses: it
    * follows the `after` links back from the last job, and that chain breaks when a job is removed by hand.
    */
   async startIfFirstInQueue(job: QueuedJob): Promise<void> {
-    const [firstJob] = await this.#listUnfinishedUpTo(job.data.backup);
-    if (firstJob?.id === job.id) await scheduleFirstQueuedBackup(job, false);
+    const [firstJob, ...laterJobs] = await this.#listUnfinishedUpTo(job.data.backup);
+    if (firstJob !== undefined) await scheduleFirstQueuedBackup(firstJob, laterJobs);
   }
 
   async #enqueueBackup(
@@ -133,7 +135,11 @@ export class ClusterBackupQueue {
       step: 'read',
       throughStore,
     };
-    await this.#queue.add('backup', data, { jobId: backupId, delay: previous ? HOLD_MS : delayMs });
+    await this.#queue.add('backup', data, {
+      jobId: backupId,
+      delay: previous ? HOLD_MS : delayMs,
+      priority: choosePriority(request),
+    });
     await claimRunning(this.#redis, {
       ...this.#storeAndCluster,
       backup: backupId,
@@ -215,19 +221,38 @@ export function waitsForEarlierBackup(job: QueuedJob): boolean {
   return !wasStarted(job) && job.data.after !== undefined && job.delay === HOLD_MS;
 }
 
-function isUnlabelledScheduledRequest({ trigger, labels }: RequestJob): boolean {
-  return (trigger === 'schedule' || trigger === 'catch-up') && labels === undefined;
+function isScheduled({ trigger }: RequestJob): boolean {
+  return trigger === 'schedule' || trigger === 'catch-up';
+}
+
+function isUnlabelledScheduledRequest(request: RequestJob): boolean {
+  return isScheduled(request) && request.labels === undefined;
+}
+
+/** The follower requests its extra base snapshots, but nothing waits for them. */
+function choosePriority(request: RequestJob): number {
+  return isScheduled(request) || isExtraBaseSnapshot(request)
+    ? BACKUP_PRIORITY.scheduled
+    : BACKUP_PRIORITY.urgent;
+}
+
+async function raisePriority(job: QueuedJob, priority: number): Promise<void> {
+  if (priority < job.priority) await job.changePriority({ priority });
 }
 
 function wasStarted(job: QueuedJob): boolean {
   return typeof job.processedOn === 'number';
 }
 
-/** Lets the first queued backup of a cluster start: at once if others wait behind it, and otherwise after its jitter. */
-async function scheduleFirstQueuedBackup(job: QueuedJob, othersWait: boolean): Promise<void> {
+/**
+ * Lets the first queued backup of a cluster start: after its jitter, or at once if others wait behind it. It then also
+ * gets their priority, because they cannot overtake it.
+ */
+async function scheduleFirstQueuedBackup(job: QueuedJob, laterJobs: readonly QueuedJob[]): Promise<void> {
+  await raisePriority(job, Math.min(...laterJobs.map(({ priority }) => priority)));
   if (wasStarted(job)) return;
   const { notBefore } = job.data;
-  const delayMs = othersWait || notBefore === undefined ? 0 : Date.parse(notBefore) - Date.now();
+  const delayMs = laterJobs.length > 0 || notBefore === undefined ? 0 : Date.parse(notBefore) - Date.now();
   if (delayMs <= 0) return promoteJob(job);
   if (!waitsForEarlierBackup(job)) return;
   await job.changeDelay(delayMs).catch(async (error: unknown) => {

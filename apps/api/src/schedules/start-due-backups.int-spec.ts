@@ -76,7 +76,7 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
     expect(await reported('often')).toEqual(['2026-01-15T10:40:00.000Z']);
     const job = await backupFor('often', '2026-01-15T10:40:00Z');
     expect(job!.data.trigger).toBe('catch-up');
-    expect(await job!.getState()).toBe('waiting');
+    expect(await job!.getState()).toBe('prioritized');
   });
 
   it('does not count as missed if its backup failed, or after its request has expired', async () => {

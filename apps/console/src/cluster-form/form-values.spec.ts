@@ -34,6 +34,13 @@ describe('the cluster form', () => {
     expect(toDefinition(values, cluster)).toEqual({ ...definition, credentials: {} });
   });
 
+  it('spreads the hourly schedules of new clusters over all minutes', () => {
+    const schedules = Array.from({ length: 5000 }, () => buildInitialValues('main', undefined).cron);
+    expect(new Set(schedules)).toEqual(
+      new Set(Array.from({ length: 60 }, (_, minute) => `${minute} * * * *`)),
+    );
+  });
+
   it('sends new credentials, omits kept ones and sends null for removed ones', () => {
     const { credentials } = toDefinition({ ...values, ca: 'PEM', removed: ['ca', 'key'] }, cluster);
     expect(credentials).toEqual({ ca: 'PEM', key: null });

@@ -46,12 +46,17 @@ export function buildInitialValues(store: string, cluster: Cluster | undefined):
     removed: [],
     serverName: cluster?.tls?.serverName ?? '',
     user: cluster?.auth?.user ?? '',
-    cron: cluster === undefined ? '17 * * * *' : (cluster.schedule?.cron ?? ''),
+    cron: cluster === undefined ? chooseHourlySchedule() : (cluster.schedule?.cron ?? ''),
     timeZone: cluster?.schedule?.timeZone ?? 'UTC',
     rpo: formatOptionalDuration(cluster?.objectiveSeconds),
     interval: formatOptionalDuration(cluster?.followSeconds),
     labels: formatLabels(cluster?.labels ?? {}, '\n'),
   };
+}
+
+/** The minute is random, so that the backups of a fleet are not all due together. */
+function chooseHourlySchedule(): string {
+  return `${Math.floor(Math.random() * 60)} * * * *`;
 }
 
 /** Prefers a store that is not a replication target, because a target may be an archive that takes only copies. */

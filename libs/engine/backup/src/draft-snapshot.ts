@@ -73,6 +73,11 @@ export interface BackupOptions extends Observer, AttachOptions {
   /** The limit for all temporary files of this process together. Default: the free space in the folder. */
   readonly spoolBytes?: number | undefined;
   readonly stallTimeoutMs?: number | undefined;
+  /**
+   * Called when the cluster has answered, before its data is read. The backup waits for the result, and ends with a
+   * rejection. It is called again if an incremental snapshot falls back to a full one.
+   */
+  readonly beforeReading?: ((databaseBytes: number) => Promise<void>) | undefined;
   /** Aborts the backup, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
   readonly now?: () => Date;
@@ -243,6 +248,7 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
     cluster,
     parent,
     fullEveryMs,
+    beforeReading: options.beforeReading,
     spoolFolder,
     now,
     signal,
@@ -293,6 +299,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     maxBytes: options.spoolBytes,
     makeThreads: createBackupThreads,
     stallTimeoutMs: options.stallTimeoutMs,
+    beforeReading: options.beforeReading,
     onRevision: (source, revision, ranked, startedAt) => {
       // A second call means that the previous stream failed and another member is being read.
       memberHashRequests?.stopRequesting();

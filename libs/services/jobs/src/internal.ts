@@ -7,6 +7,8 @@ export * from './index.ts';
 // Export the full table of Redis key names instead of its published subset.
 export { keys } from './redis/key-names.ts';
 export { recordArrival } from './backup/recently-stored-snapshots.ts';
+export { BACKUP_PRIORITY } from './backup/backup-priority.ts';
+export { setConcurrency } from './queues/open-worker.ts';
 export { addUniqueJob } from './queues/unique-jobs.ts';
 export { failureToError, readJobFailure, readChildFailure, deleteChildResults } from './queues/child-jobs.ts';
 export { toJobFailure, parseJobFailure, isUnfinished } from './queues/job-state.ts';

@@ -39,6 +39,7 @@ interface TakeStreamOptions extends Omit<IntakeOptions, 'threads' | 'expected' |
   readonly client: EtcdClient;
   readonly makeThreads: () => WorkerThreads;
   readonly stallTimeoutMs?: number | undefined;
+  readonly beforeReading?: ((databaseBytes: number) => Promise<void>) | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly now: () => Date;
   /** Called with the source member and the revision of its file as soon as that is known. */
@@ -65,6 +66,7 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
   ]);
   warnAboutSkippedMembers(options, rankedMembers);
   const candidateMembers = rankedMembers.filter(({ exclusionReason }) => exclusionReason === undefined);
+  await options.beforeReading?.(candidateMembers[0]?.status?.dbSize ?? 0);
   const failures: unknown[] = [];
   for (const source of candidateMembers) {
     try {

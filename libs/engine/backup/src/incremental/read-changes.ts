@@ -47,6 +47,7 @@ interface ReadChangesOptions extends Observer {
   readonly parent: ReadParent;
   /** The maximum age of the last full snapshot. */
   readonly fullEveryMs: number;
+  readonly beforeReading?: ((databaseBytes: number) => Promise<void>) | undefined;
   readonly spoolFolder: string | undefined;
   readonly makeThreads: () => WorkerThreads;
   readonly signal: AbortSignal | undefined;
@@ -138,6 +139,7 @@ async function attemptReadChanges(
   const rankedMembers = await rankSnapshotSources(client);
   const source = rankedMembers.find(({ exclusionReason }) => exclusionReason === undefined);
   if (source?.status === undefined) throw new NoUsableParent('no member is available');
+  await options.beforeReading?.(source.status.dbSize);
   const sourceEtcdInfo = await describeSourceCluster(client, source, rankedMembers);
   if (isNearQuota(sourceEtcdInfo.database)) {
     sourceEtcdInfo.database.largestPrefixes = parentSummary.etcd.database?.largestPrefixes;

@@ -72,6 +72,8 @@ export const backupJobSchema = z.strictObject({
    * stores the chunks itself.
    */
   sealsItself: z.boolean().optional(),
+  /** Set once a worker has found the database large, and had no slot for it. */
+  isLarge: z.boolean().optional(),
   /** Set if the cluster backs itself up. The worker then stores a request in its journal, and waits for the answer. */
   throughStore: z.boolean().optional(),
   /** The id of that journal entry. */

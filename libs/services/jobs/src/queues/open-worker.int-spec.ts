@@ -10,7 +10,7 @@ import { JobSystem } from '../spec-support/job-system.ts';
 import { isUnfinished, parseJobFailure } from './job-state.ts';
 import { openQueue } from './open-queue.ts';
 import { drainWorker } from './open-worker.ts';
-import { queueDepths } from './queue-depths.ts';
+import { findUnservedQueues, queueDepths, queuesWithWork } from './queue-depths.ts';
 import { QUEUE_POLICIES } from './queue-policies.ts';
 
 /**
@@ -341,6 +341,19 @@ await describeWith(requireRedis(), 'a queue worker', (program) => {
     expect(ofBackups).toMatchObject({ waiting: 1, delayed: 0 });
     expect(ofBackups!.oldestWaitMs).toBeGreaterThanOrEqual(60_000);
     expect(ofBackups!.oldestWaitMs).toBeLessThan(1_800_000);
+  });
+
+  it('counts jobs with a priority as waiting, and reports that no worker takes them', async () => {
+    const queue = system.openQueue('backups.main');
+    await queue.add('backup', sampleBackupJob(), { priority: 1, timestamp: Date.now() - 60_000 });
+    expect(await queuesWithWork(system.redis, ['chunks', 'backups.main'])).toEqual(['backups.main']);
+    // A newer job without a priority is taken first, and must not hide the older one.
+    await queue.add('backup', sampleBackupJob());
+    expect(await queueDepths(system.redis, ['chunks', 'backups.main'])).toMatchObject([
+      { waiting: 0, oldestWaitMs: 0 },
+      { waiting: 2 },
+    ]);
+    expect(await findUnservedQueues(system.redis, ['backups.main'], 30_000)).toEqual(['backups.main']);
   });
 });
 

@@ -115,6 +115,15 @@ export function openWorker<Name extends QueueName, Result>(
   return worker;
 }
 
+/** Changes the number of jobs that a worker holds at once. Running jobs are not affected. */
+export function setConcurrency(worker: Worker, concurrency: number): void {
+  const isRaised = concurrency > worker.concurrency;
+  worker.concurrency = concurrency;
+  // BullMQ would notice the change only when a job ends. Its `resume` wakes the main loop in the same way.
+  if (isRaised)
+    (worker['mainLoopQueue'] as { add(task: Promise<void>): void } | null)?.add(Promise.resolve());
+}
+
 const FULL_REDIS_PAUSE_MS = 5000;
 
 function isRedisFull(error: unknown): boolean {

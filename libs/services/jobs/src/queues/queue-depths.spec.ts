@@ -4,11 +4,11 @@ import { CHUNKS_QUEUE } from './queue-names.ts';
 
 /** A queue with one active job that has no lock. @param activeIds its id at each reading */
 function simulateQueue(activeIds: string[]): RedisHandle {
-  const replies = [[0, 1, 0, 0, 0, 0, null], [[null, null]]];
+  const replies = [[0, 1, 0, 0, 0, 0, 0, null, []], []];
   const batch: Record<string, () => unknown> = {
     exec: () => Promise.resolve(replies.shift()!.map((reply) => [null, reply])),
   };
-  for (const command of ['llen', 'zcard', 'lindex', 'hmget']) batch[command] = () => batch;
+  for (const command of ['llen', 'zcard', 'lindex', 'zrange']) batch[command] = () => batch;
   const client = {
     pipeline: () => batch,
     lrange: () => Promise.resolve([activeIds.shift()]),

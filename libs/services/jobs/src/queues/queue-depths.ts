@@ -6,6 +6,7 @@ import { type QueueName } from './queue-names.ts';
 /** The number of jobs in each state of a queue. */
 export interface QueueDepth {
   readonly queue: QueueName;
+  /** Jobs that wait for a worker, with or without a priority. */
   readonly waiting: number;
   readonly active: number;
   /** Jobs that are delayed by a back-off or by a schedule's jitter. */
@@ -14,7 +15,7 @@ export interface QueueDepth {
   /** The number of failed jobs that are still retained. `completed` also counts only retained jobs. */
   readonly failed: number;
   readonly completed: number;
-  /** How long the next job has been waiting since it became due, or 0 if no job is waiting. */
+  /** How long the next job has been due, or the next one with a priority if that is longer. It is 0 if no job is waiting. */
   readonly oldestWaitMs: number;
 }
 
@@ -25,43 +26,42 @@ export async function queueDepths(redis: RedisHandle, queues: readonly QueueName
   const countPipeline = redis.client.pipeline();
   for (const queueName of queues) {
     const buildQueueKey = (part: string): string => `${redis.prefix}:${queueName}:${part}`;
-    countPipeline
-      .llen(buildQueueKey('wait'))
-      .llen(buildQueueKey('active'))
-      .zcard(buildQueueKey('delayed'))
-      .zcard(buildQueueKey('waiting-children'));
-    countPipeline
-      .zcard(buildQueueKey('failed'))
-      .zcard(buildQueueKey('completed'))
-      .lindex(buildQueueKey('wait'), -1);
+    countPipeline.llen(buildQueueKey('wait')).llen(buildQueueKey('active'));
+    for (const state of ['prioritized', 'delayed', 'waiting-children', 'failed', 'completed'])
+      countPipeline.zcard(buildQueueKey(state));
+    countPipeline.lindex(buildQueueKey('wait'), -1).zrange(buildQueueKey('prioritized'), '0', '0');
   }
   const countReplies = await unwrapReplies(countPipeline.exec());
-  const repliesByQueue = queues.map((_, at) => countReplies.slice(at * 7, at * 7 + 7));
+  const repliesByQueue = queues.map((_, at) => countReplies.slice(at * 9, at * 9 + 9));
+  const nextJobIdsByQueue = repliesByQueue.map((replies) =>
+    (replies.slice(7).flat() as (string | null)[]).filter((id) => id !== null),
+  );
   const timestampPipeline = redis.client.pipeline();
   queues.forEach((queueName, at) => {
-    timestampPipeline.hmget(
-      `${redis.prefix}:${queueName}:${(repliesByQueue[at]![6] as string | null) ?? ''}`,
-      'timestamp',
-      'opts',
-    );
+    for (const id of nextJobIdsByQueue[at]!)
+      timestampPipeline.hmget(`${redis.prefix}:${queueName}:${id}`, 'timestamp', 'opts');
   });
   const nextJobTimestampsAndOptions = (await unwrapReplies(timestampPipeline.exec())) as [
     string | null,
     string | null,
   ][];
+  const now = Date.now();
   return queues.map((queueName, at) => {
-    const [waitingCount, activeCount, delayedCount, waitingChildrenCount, failedCount, completedCount] =
-      repliesByQueue[at] as number[];
-    const nextJobDueAtMs = computeDueTime(...nextJobTimestampsAndOptions[at]!);
+    const [unprioritized, active, prioritized, delayed, waitingChildren, failed, completed] = repliesByQueue[
+      at
+    ] as number[];
+    const waitsMs = nextJobTimestampsAndOptions
+      .splice(0, nextJobIdsByQueue[at]!.length)
+      .map((fields) => now - (computeDueTime(...fields) ?? now));
     return {
       queue: queueName,
-      waiting: waitingCount!,
-      active: activeCount!,
-      delayed: delayedCount!,
-      waitingChildren: waitingChildrenCount!,
-      failed: failedCount!,
-      completed: completedCount!,
-      oldestWaitMs: nextJobDueAtMs === undefined ? 0 : Math.max(0, Date.now() - nextJobDueAtMs),
+      waiting: unprioritized! + prioritized!,
+      active: active!,
+      delayed: delayed!,
+      waitingChildren: waitingChildren!,
+      failed: failed!,
+      completed: completed!,
+      oldestWaitMs: Math.max(0, ...waitsMs),
     };
   });
 }
@@ -81,11 +81,12 @@ export async function queuesWithWork<Name extends QueueName>(
     const buildQueueKey = (part: string): string => `${redis.prefix}:${queueName}:${part}`;
     pipeline
       .llen(buildQueueKey('wait'))
+      .zcard(buildQueueKey('prioritized'))
       .llen(buildQueueKey('active'))
       .zcount(buildQueueKey('delayed'), '-inf', maxDueScore);
   }
   const jobCountReplies = (await unwrapReplies(pipeline.exec())) as number[];
-  return queues.filter((_, at) => jobCountReplies.slice(at * 3, at * 3 + 3).some((count) => count > 0));
+  return queues.filter((_, at) => jobCountReplies.slice(at * 4, at * 4 + 4).some((count) => count > 0));
 }
 
 const SAMPLED_JOBS = 20;
