@@ -45,6 +45,14 @@ export type ApiErrorCode =
   | 'job.lost'
   /** The cluster has too many unfinished backups. */
   | 'job.too-many'
+  /** The backup that the request waited for failed or was cancelled. */
+  | 'job.failed'
+  /** The backup that the request waited for is stored, but is not verified. */
+  | 'job.unverified'
+  /** The backup that the request waited for lacks the earlier data of its cluster. */
+  | 'job.after-data-loss'
+  /** The backup did not finish within the time that the request waited. It continues. */
+  | 'job.unfinished'
   /** The job has already finished. */
   | 'job.finished'
   /** The job cannot be retried, because it has not failed. */

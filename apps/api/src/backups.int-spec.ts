@@ -199,7 +199,7 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
       joined: true,
       job: { labels: { try: 'first', by: 'admin' }, requestedBy: 'operator', alsoRequestedBy: ['admin'] },
     });
-    // The claim of a replica that died expires after a minute.
+    // A replica of 0.5.0 writes this entry while it accepts a request.
     const { client, prefix } = api.boot.redis;
     for (const name of await client.keys(`${prefix}:idempotency:*`)) {
       const { request } = JSON.parse((await client.get(name))!) as { request: string };

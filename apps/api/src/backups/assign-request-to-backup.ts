@@ -80,7 +80,8 @@ export interface AcceptedBackup {
   readonly joined: boolean;
 }
 
-type BackupOptions = Pick<RequestJob, 'trigger' | 'labels' | 'keepForSeconds' | 'retryOf'>;
+type BackupOptions = Pick<RequestJob, 'trigger' | 'labels' | 'keepForSeconds' | 'retryOf'> &
+  Partial<Pick<RequestJob, 'request'>>;
 
 /** Requests a backup on behalf of an API caller. */
 export async function requestBackup(

@@ -1,31 +1,45 @@
 import { type Principal, authorize } from '@etcd-kloset/platform';
-import { Controller, Inject } from '@nestjs/common';
+import { Controller, Inject, Res } from '@nestjs/common';
+import { type Response } from 'express';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/backups.ts';
 import { type JobView } from '../contract/routes/backups.ts';
 import { acceptedResponse, type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import { type Page } from '../http/pagination.ts';
+import { createCloseSignal } from '../http/stream-response.ts';
+import { BackupWaitService } from './backup-wait.service.ts';
 import { BackupsService } from './backups.service.ts';
 import type { AcceptedBackup } from './assign-request-to-backup.ts';
 
 @Controller()
 export class BackupsController {
   @Inject(BackupsService) private readonly backups!: BackupsService;
+  @Inject(BackupWaitService) private readonly waits!: BackupWaitService;
 
   @Operation(routes.requestBackup)
   async request(
-    @Input() { params, headers, body }: InputOf<typeof routes.requestBackup>,
+    @Input() { params, query, headers, body }: InputOf<typeof routes.requestBackup>,
     @Caller() caller: Principal,
+    @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<AcceptedBackup>> {
     // Confirming a new cluster ends the alarm about a data loss.
     if (body?.newCluster === true) authorize(caller, 'operator');
-    const acceptedBackup = await this.backups.queueBackup(
-      caller,
-      params.cluster,
-      body ?? {},
-      headers['idempotency-key'],
-    );
-    return acceptedResponse(acceptedBackup, { Location: `/v1/jobs/${acceptedBackup.job.id}` });
+    const queueBackup = async (): Promise<AcceptedBackup> => {
+      const accepted = await this.backups.queueBackup(
+        caller,
+        params.cluster,
+        body ?? {},
+        headers['idempotency-key'],
+      );
+      // The error response of a wait names the job too.
+      response.set('Location', `/v1/jobs/${accepted.job.id}`);
+      return accepted;
+    };
+    if (query.wait === 0) return acceptedResponse(await queueBackup());
+    return this.waits.withWait(query.wait, createCloseSignal(response), async (wait) => {
+      const { job, joined } = await this.waits.untilAccepted(wait, queueBackup);
+      return okResponse({ job: await this.waits.untilReliable(caller, job.id, wait), joined });
+    });
   }
 
   @Operation(routes.listBackups)
@@ -46,10 +60,14 @@ export class BackupsController {
 
   @Operation(routes.readJob)
   async read(
-    @Input() { params }: InputOf<typeof routes.readJob>,
+    @Input() { params, query }: InputOf<typeof routes.readJob>,
     @Caller() caller: Principal,
+    @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<JobView>> {
-    return okResponse(await this.backups.read(caller, params.job));
+    if (query.wait === 0) return okResponse(await this.backups.read(caller, params.job));
+    return this.waits.withWait(query.wait, createCloseSignal(response), async (wait) =>
+      okResponse(await this.waits.untilReliable(caller, params.job, wait)),
+    );
   }
 
   @Operation(routes.cancelJob)

@@ -2,9 +2,11 @@ import { type RedisHandle, Staging } from '@etcd-kloset/jobs/internal';
 import { BOOT, type Boot, getStagingLimits } from '@etcd-kloset/platform';
 import { Module } from '@nestjs/common';
 import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
+import { EventsModule } from '../events/events.module.ts';
 import { InventoryModule } from '../inventory/inventory.module.ts';
 import { REDIS } from '../redis/redis-monitor.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
+import { BackupWaitService } from './backup-wait.service.ts';
 import { BackupsController } from './backups.controller.ts';
 import { BackupsService } from './backups.service.ts';
 import { BackupTasks } from './backups.tasks.ts';
@@ -13,10 +15,11 @@ import { OrdersModule } from '../orders/orders.module.ts';
 
 /** Backup jobs: from the request to the final event. */
 @Module({
-  imports: [ClusterAccessModule, InventoryModule, OrdersModule, StoreIndexModule],
+  imports: [ClusterAccessModule, EventsModule, InventoryModule, OrdersModule, StoreIndexModule],
   controllers: [BackupsController],
   providers: [
     BackupsService,
+    BackupWaitService,
     IdempotencyService,
     BackupTasks,
     {

@@ -60,9 +60,10 @@ export class BackupsService {
       ...(keepForSeconds === undefined ? [] : [keepForSeconds]),
     ];
     return this.redisMonitor.runIfAvailable(() =>
-      this.idempotency.runOnce(caller, idempotencyKey, requestFingerprint, async () => {
+      this.idempotency.runOnce(caller, idempotencyKey, requestFingerprint, async (requestId) => {
         if (isRebuiltCluster === true) await this.#confirmRebuiltCluster(caller, cluster);
         return requestBackup(this.redis, this.queues, caller, cluster, {
+          request: requestId,
           trigger: 'api',
           labels,
           keepForSeconds,
@@ -91,6 +92,11 @@ export class BackupsService {
 
   async read(caller: Principal, id: string): Promise<JobView> {
     return this.#describeJob(await this.#findVisibleJob(caller, id));
+  }
+
+  /** Like `read`, but the result is as the worker reported it, without a comparison with the store. */
+  async readAsReported(caller: Principal, id: string): Promise<JobView> {
+    return this.#describeAsReported(await this.#findVisibleJob(caller, id));
   }
 
   async cancel(caller: Principal, id: string): Promise<JobView> {
@@ -149,9 +155,14 @@ export class BackupsService {
     return foundJob;
   }
 
-  async #describeJob(foundJob: FoundJob): Promise<JobView> {
+  async #describeAsReported(foundJob: FoundJob): Promise<JobView> {
     const view = await this.redisMonitor.runIfAvailable(() => describeJob(this.redis, foundJob));
     if (view === undefined) throw noSuchJobError(foundJob.job.data.backup);
+    return view;
+  }
+
+  async #describeJob(foundJob: FoundJob): Promise<JobView> {
+    const view = await this.#describeAsReported(foundJob);
     const [verifiedView] = await verifyResultsAgainstIndex(this.storeIndex, this.indexRefresh, [view]);
     return verifiedView!;
   }

@@ -33,6 +33,11 @@ const API_STATUSES = {
   'problem.not-found': 404,
   'job.lost': 503,
   'job.too-many': 429,
+  'job.failed': 409,
+  'job.unverified': 409,
+  'job.after-data-loss': 409,
+  // curl and most HTTP libraries repeat a request after this status.
+  'job.unfinished': 504,
   'job.finished': 409,
   'job.not-failed': 409,
   'copy.none': 404,
@@ -148,6 +153,7 @@ export const TITLES: Readonly<Record<ProblemStatus, string>> = {
   431: 'Request headers too large',
   500: 'Internal server error',
   503: 'Service unavailable',
+  504: 'Timeout',
 };
 
 /** RFC 9457. */

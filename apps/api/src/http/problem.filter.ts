@@ -37,7 +37,9 @@ export function sendProblem(
   if (response.destroyed || request.socket.destroyed) return;
   const { id, principal } = getRequestContext(request);
   const { problem, headers } = toProblem(error, id);
-  if (problem.status >= 500) log.error('A request failed.', { request: id, code: problem.code, error });
+  // A wait that times out is no failure of the API.
+  if (problem.status >= 500 && problem.code !== 'job.unfinished')
+    log.error('A request failed.', { request: id, code: problem.code, error });
   if (response.headersSent) {
     // Destroy the connection, so that a truncated response does not look complete.
     response.destroy();

@@ -21,6 +21,7 @@ export interface MadeUpSnapshot {
   readonly attachments?: SnapshotSummary['attachments'];
   readonly revision?: number;
   readonly opaqueReason?: string;
+  readonly lastUnambiguousId?: string;
 }
 
 /** The stream size of each snapshot, in bytes. */

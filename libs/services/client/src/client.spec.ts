@@ -1,5 +1,5 @@
 import { ApiProblem, bodyOf, createClient, itemsOf } from './client.ts';
-import { BackupFailed, waitForBackup } from './index.ts';
+import { backUp, BackupFailed, waitForBackup } from './index.ts';
 
 /** Creates a client that gets the given responses in order, and records its requests. */
 function createTestClient(...answers: readonly Response[]) {
@@ -86,5 +86,22 @@ describe('waitForBackup', () => {
     const outcome = wait(answer);
     await expect(outcome).rejects.toMatchObject({ code });
     await expect(outcome).rejects.toBeInstanceOf(answer.ok ? BackupFailed : ApiProblem);
+  });
+});
+
+describe('backUp', () => {
+  it('repeats its request with one idempotency key until there is a result', async () => {
+    const result = { proof: 'proven' };
+    const timeouts = [json({}, { status: 504 }), json({}, { status: 502 })];
+    const { asked, client } = createTestClient(...timeouts, json({ job: { result } }));
+    expect(await backUp(client, 'prod', { intervalMs: 0, labels: { why: 'upgrade' } })).toEqual(result);
+    const keys = asked.map(({ headers }) => headers.get('idempotency-key'));
+    expect(keys).toEqual([expect.any(String), keys[0], keys[0]]);
+    expect(await asked[2]!.json()).toEqual({ labels: { why: 'upgrade' } });
+  });
+
+  it('throws if the snapshot is not reliable', async () => {
+    const { client } = createTestClient(json({ code: 'job.unverified', detail: 'No.' }, { status: 409 }));
+    await expect(backUp(client, 'prod')).rejects.toMatchObject({ code: 'job.unverified' });
   });
 });

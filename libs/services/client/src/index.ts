@@ -16,3 +16,4 @@ export {
 export { type CloudEvent, events, type EventsOptions, type ReceivedEvent } from './events.ts';
 export type { components, paths } from './api-types.ts';
 export { BackupFailed, waitForBackup, type WaitOptions } from './wait-for-backup.ts';
+export { backUp, type BackUpOptions } from './back-up.ts';

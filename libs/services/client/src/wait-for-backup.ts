@@ -47,7 +47,7 @@ export async function waitForBackup(
 }
 
 /** `fetch` reports a network failure as a TypeError. */
-function ignoreTemporaryError(error: unknown): undefined {
+export function ignoreTemporaryError(error: unknown): undefined {
   const isTemporary =
     error instanceof ApiProblem ? error.status >= 500 || error.status === 429 : error instanceof TypeError;
   if (!isTemporary) throw error;

@@ -104,6 +104,8 @@ async function listExistingValues(
     'path letter': await listFieldValues('webhooks/dead-letters', 'id', 'admin'),
     'path store': ['main'],
     'query store': ['main'],
+    // A generated request must not wait for a backup, which may never finish.
+    'query wait': [0],
     'path cluster': [...CLUSTERS, ...clusters],
     'query cluster': clusters,
     // Start from the first event, so that the stream responds immediately.

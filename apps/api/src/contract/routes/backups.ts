@@ -6,6 +6,7 @@ import {
   count,
   failure,
   clusterParams,
+  integerQuerySchema,
   jobId,
   labels,
   location,
@@ -96,16 +97,33 @@ const state = repeatableQuerySchema(z.enum(JOB_STATES), JOB_STATES.length)
   .optional()
   .meta({ description: 'Only in this state; may be given several times.' });
 
+const waitQuery = z.strictObject({
+  wait: integerQuerySchema(0, 3600, 0).meta({
+    description:
+      'Waits up to this many seconds for the result. The status is then 200 only if the store confirms a verified snapshot that follows no data loss. With 0, the request does not wait.',
+  }),
+});
+
+const WAIT_PROBLEMS = [
+  'job.failed',
+  'job.unverified',
+  'job.after-data-loss',
+  'job.unfinished',
+  'job.lost',
+  'job.not-found',
+] as const;
+
 export const requestBackup = defineRoute({
   method: 'post',
   path: '/v1/clusters/{cluster}/backups',
   tag: 'Backups',
   summary: 'Back up a cluster',
   description:
-    'The snapshot contains everything that was written before the request. The request joins a backup that has not started yet (`joined` is true) and adds its labels to it. Otherwise a new backup is queued behind the running one. Repeating a request with the same `Idempotency-Key` within 24 hours returns the first response.',
+    'The snapshot contains everything that was written before the request. The request joins a backup that has not started yet (`joined` is true) and adds its labels to it. Otherwise a new backup is queued behind the running one. Repeating a request with the same `Idempotency-Key` within 24 hours returns the first response, or with `wait` waits for the same backup.',
   role: 'requester',
   audit: { exempt: 'The snapshot and the event `backup.requested` record it.' },
   params: clusterParams,
+  query: waitQuery,
   headers: z.object({
     'idempotency-key': z
       .string()
@@ -115,6 +133,11 @@ export const requestBackup = defineRoute({
   }),
   body: { schema: backupRequestSchema, optional: true, example: { labels: { reason: 'before-upgrade' } } },
   answers: {
+    200: {
+      description: 'With `wait`: the snapshot is stored and verified, and follows no data loss.',
+      schema: acceptedBackupSchema,
+      headers: location,
+    },
     202: {
       description: 'The backup that was queued or joined.',
       schema: acceptedBackupSchema,
@@ -126,7 +149,7 @@ export const requestBackup = defineRoute({
     'job.too-large',
     'idempotency.other-request',
     'idempotency.under-way',
-    'job.lost',
+    ...WAIT_PROBLEMS,
     'job.too-many',
     'redis.unreachable',
     'redis.full',
@@ -168,8 +191,9 @@ export const readJob = defineRoute({
   description: 'Accepts the id of the backup, or the id of a request that joined it.',
   role: 'viewer',
   params: jobParams,
+  query: waitQuery,
   answers: { 200: { description: 'The job.', schema: jobSchema } },
-  problems: ['job.not-found', 'redis.unreachable'],
+  problems: [...WAIT_PROBLEMS, 'redis.unreachable'],
 });
 
 export const cancelJob = defineRoute({

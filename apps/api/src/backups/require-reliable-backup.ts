@@ -1,0 +1,56 @@
+/* Decides whether a caller that waits for a backup may rely on it. */
+import { isKlosetError } from '@etcd-kloset/errors';
+import { clusterByName, readSummary, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type Boot } from '@etcd-kloset/platform';
+import { ApiError } from '../api-error.ts';
+import { type JobView } from '../contract/routes/backups.ts';
+
+/**
+ * Requires that a finished job has stored a verified snapshot that follows no data loss. The snapshot's record in the store
+ * decides, because other programs can write to Redis.
+ *
+ * @throws ApiError `job.failed`, `job.unverified`, `job.after-data-loss`; the store's error if the record cannot be read
+ */
+export async function requireReliableBackup(stores: Boot['stores'], job: JobView): Promise<void> {
+  const { result, cluster } = job;
+  const clusterText = `the cluster ${JSON.stringify(cluster)}`;
+  if (job.state !== 'committed' || result === undefined) {
+    const { code = 'job.unexpected', message = 'The cause is unknown.', advice } = job.error ?? {};
+    throw new ApiError('job.failed', `The backup ${job.id} of ${clusterText} failed (${code}): ${message}`, {
+      advice: [advice ?? [], NEW_KEY_ADVICE].flat().join(' '),
+    });
+  }
+  const summary = await findSummary(stores, job, result.snapshot);
+  const snapshotText = `The snapshot ${result.snapshot} of ${clusterText}`;
+  if (summary === undefined)
+    throw new ApiError('job.failed', `${snapshotText} is not in the store ${job.store}.`, {
+      advice: NEW_KEY_ADVICE,
+    });
+  if (summary.lastUnambiguousId !== undefined)
+    throw new ApiError('job.after-data-loss', `${snapshotText} lacks the earlier data of that cluster.`, {
+      advice:
+        'etcd has lost its data, or another etcd is backed up under this name. Restore the cluster, or confirm a rebuilt one with "newCluster": true.',
+    });
+  if (summary.proof !== 'proven')
+    throw new ApiError(
+      'job.unverified',
+      `${snapshotText} is stored, but not verified (${summary.proof}): ${summary.proofReason ?? 'no reason is known.'}`,
+      { advice: `Check that all members of the cluster are healthy. ${NEW_KEY_ADVICE}` },
+    );
+}
+
+const NEW_KEY_ADVICE = 'To take another backup, send the request with a new Idempotency-Key.';
+
+async function findSummary(
+  stores: Boot['stores'],
+  job: JobView,
+  snapshot: string,
+): Promise<SnapshotSummary | undefined> {
+  const { store, ring } = await stores.open(job.store, 'read');
+  try {
+    return await readSummary(clusterByName(store, ring, job.cluster), snapshot);
+  } catch (error) {
+    if (isKlosetError(error) && error.code === 'object.missing') return undefined;
+    throw error;
+  }
+}
