@@ -2,6 +2,7 @@ import {
   type BackupResult,
   emitEventsOnce,
   deleteChildResults,
+  getBackupOrigin,
   JobsError,
   recordArrival,
   outcomeEvents,
@@ -70,6 +71,7 @@ export async function announceSnapshot(
   const lacksRequiredProof = isProofRequired && result.proof !== 'proven';
   await recordArrival(redis, result);
   const events = outcomeEvents(backupId, result, {
+    origin: getBackupOrigin(job.data),
     source: redis.source,
     traceparent: getActiveTraceparent(),
   });

@@ -2,6 +2,7 @@ import {
   type BackupProgress,
   backupProgressSchema,
   emitEvent,
+  getBackupOrigin,
   type StoredChunk,
 } from '@etcd-kloset/jobs/internal';
 import { type Progress } from '@etcd-kloset/snapshot-io';
@@ -81,7 +82,13 @@ async function publishProgress({ job, log, redis }: BackupRun, progress: BackupP
   const { backup: backupId, cluster, store } = job.data;
   try {
     await job.updateProgress(progress);
-    await emitEvent(redis, 'backup.progress', { backup: backupId, cluster, store, progress });
+    await emitEvent(redis, 'backup.progress', {
+      backup: backupId,
+      cluster,
+      store,
+      ...getBackupOrigin(job.data),
+      progress,
+    });
   } catch (error) {
     // Progress reports must not fail a backup.
     log.debug('Could not publish progress.', { error });

@@ -1,4 +1,4 @@
-import { addChild, emitOnce } from '@etcd-kloset/jobs/internal';
+import { addChild, emitOnce, getBackupOrigin } from '@etcd-kloset/jobs/internal';
 import { clusterByName, EXTRA_BASE_FULL_EVERY_MS, isExtraBaseSnapshot } from '@etcd-kloset/kloset';
 import {
   draftSnapshot,
@@ -35,9 +35,9 @@ export async function readClusterAndStageChunks(
   const { job, metrics, redis, stores, telemetry } = run;
   const { backup: backupId, attempt: attemptId, cluster, store } = job.data;
   const startedAt = performance.now();
-  const eventData = { backup: backupId, attempt: attemptId!, cluster, store };
-  await emitOnce(redis, 'backup.started', eventData, { traceparent: getActiveTraceparent() });
+  const eventData = { backup: backupId, attempt: attemptId!, cluster, store, ...getBackupOrigin(job.data) };
   const definition = await readDefinitionFromStore(run);
+  await emitOnce(redis, 'backup.started', eventData, { traceparent: getActiveTraceparent() });
   const openedStore = await stores.openForCluster(store, 'backup', { name: cluster });
   const progressReporter = createProgressReporter(run);
   // Stops the listener for stored chunks when this step ends for any reason.
@@ -139,7 +139,7 @@ async function readClusterIntoDraft(
     request: {
       job: job.data.backup,
       trigger: job.data.trigger,
-      requesters: [job.data.requestedBy ?? [], job.data.alsoRequestedBy ?? []].flat(),
+      requesters: getBackupOrigin(job.data).requesters,
     },
     attach: await resolveAttachments(definition, secretsConfig.folder),
     encryptedAttachments: [...attachments, ...hostFiles],

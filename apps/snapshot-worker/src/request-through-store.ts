@@ -1,4 +1,4 @@
-import { assertNotCancelled, type BackupResult, emitOnce } from '@etcd-kloset/jobs/internal';
+import { assertNotCancelled, type BackupResult, emitOnce, getBackupOrigin } from '@etcd-kloset/jobs/internal';
 import { clusterByName } from '@etcd-kloset/kloset';
 import { getActiveTraceparent } from '@etcd-kloset/platform';
 import { readBackupAnswer, storeBackupRequest } from '@etcd-kloset/tasks';
@@ -29,7 +29,13 @@ export async function requestThroughStore(run: BackupRun): Promise<BackupResult>
   });
   const answer = await readBackupAnswer(cluster, storeRequest);
   if (answer !== 'waiting') {
-    const data = { backup, attempt: backup, cluster: job.data.cluster, store: job.data.store };
+    const data = {
+      backup,
+      attempt: backup,
+      cluster: job.data.cluster,
+      store: job.data.store,
+      ...getBackupOrigin(job.data),
+    };
     await emitOnce(redis, 'backup.started', data, { traceparent: getActiveTraceparent() });
   }
   // The job's cluster name is used, because a host can write any name into its snapshot.

@@ -215,7 +215,7 @@ await describeWith(requireEtcd('3.5'), 'an API with two workers of each kind', (
     const triggers: string[] = [];
     for await (const { event } of readEvents(system.redis, { from: '0', signal: stop.signal })) {
       if (event.subject !== 'scheduled') continue;
-      if ('trigger' in event.data) triggers.push(event.data.trigger);
+      if ('joined' in event.data) triggers.push(event.data.trigger);
       if (event.type === 'backup.committed') stop.abort();
     }
     expect(triggers).toContain('schedule');

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import {
   emitOnce,
+  getBackupOrigin,
   readRequestState,
   type RedisHandle,
   type RequestJob,
@@ -58,6 +59,7 @@ export async function assignRequestToBackup(
     store,
     joined,
   });
+  const joinedJob = joined ? await queue.getJob(backupId) : undefined;
   await emitOnce(
     redis,
     'backup.requested',
@@ -65,6 +67,7 @@ export async function assignRequestToBackup(
       backup: backupId,
       cluster: name,
       store,
+      ...getBackupOrigin(joinedJob?.data ?? request),
       trigger: request.trigger,
       request: request.request,
       joined,

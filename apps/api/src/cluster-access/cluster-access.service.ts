@@ -118,15 +118,13 @@ export class ClusterAccessService {
   /** Whether the caller may see data about this cluster. A removed cluster is judged by its last labels. */
   maySee(principal: Principal, cluster: string): boolean {
     if (principal.clusters === undefined) return true;
-    const labels = this.#boot.registry.getRemovedClusterLabels(cluster) ?? this.#labelsByCluster.get(cluster);
+    const labels = this.getLabels(cluster);
     return labels !== undefined && maySeeCluster(principal, labels);
   }
 
-  /** Whether `maySee` knows the labels of a cluster of this name. */
-  knowsLabels(cluster: string): boolean {
-    return (
-      this.#boot.registry.getRemovedClusterLabels(cluster) !== undefined || this.#labelsByCluster.has(cluster)
-    );
+  /** The labels by which `maySee` judges a cluster, if it knows them. */
+  getLabels(cluster: string): Readonly<Record<string, string>> | undefined {
+    return this.#boot.registry.getRemovedClusterLabels(cluster) ?? this.#labelsByCluster.get(cluster);
   }
 
   /**

@@ -257,11 +257,11 @@ export class ClustersService {
   /** The change is already stored, so a failure is logged and does not fail the request. */
   async #emitChange(
     type: 'cluster.registered' | 'cluster.changed' | 'cluster.removed',
-    { name, store }: Pick<RegisteredCluster, 'name' | 'store'>,
+    { name, store, labels }: Pick<RegisteredCluster, 'name' | 'store' | 'labels'>,
     requestedBy: string,
   ): Promise<void> {
     try {
-      await emitEvent(this.redis, type, { cluster: name, store, requestedBy });
+      await emitEvent(this.redis, type, { cluster: name, clusterLabels: labels, store, requestedBy });
     } catch (error) {
       this.boot.log.warn('A cluster was changed, but the event could not be emitted.', {
         cluster: name,

@@ -12,7 +12,7 @@ import { waitForDrain, createCloseSignal } from '../http/stream-response.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { type EventFeed, type EventFilter, type FeedItem, openEventFeed } from './event-feed.ts';
 import { EventHubService } from './event-hub.service.ts';
-import { narrowIncidentEvent } from './narrow-incident-event.ts';
+import { tailorEvent } from './tailor-event.ts';
 
 const MAX_READERS = 200;
 
@@ -70,7 +70,7 @@ export class EventsService {
       });
       const narrow = (item: FeedItem): FeedItem => {
         if (!('streamed' in item)) return item;
-        const event = narrowIncidentEvent(item.streamed.event, (name) =>
+        const event = tailorEvent(item.streamed.event, this.clusterAccess, (name) =>
           this.clusterAccess.maySee(caller, name),
         );
         return { ...item, streamed: { ...item.streamed, event } };
@@ -158,7 +158,7 @@ export function createEventFilter(
     if (eventType === ADMIN_ONLY_EVENT && !hasRole(principal, 'admin')) return false;
     if (clusterName === undefined || principal.clusters === undefined)
       return principal.clusters === undefined;
-    if (LABEL_CHANGING_EVENTS.includes(eventType) || !clusterAccess.knowsLabels(clusterName))
+    if (LABEL_CHANGING_EVENTS.includes(eventType) || clusterAccess.getLabels(clusterName) === undefined)
       refreshClusterLabels(clusterName);
     // Events that follow a change also wait for the new labels.
     const pendingLabelRefresh = labelRefreshByCluster.get(clusterName);

@@ -7,6 +7,7 @@ import {
   parseFailedReason,
   type RedisHandle,
 } from '@etcd-kloset/jobs/internal';
+import { type Channel } from '@etcd-kloset/notify';
 
 export interface DeliveryStatus {
   readonly lastSuccessAt: string | undefined;
@@ -24,15 +25,23 @@ export class DeliveryLog {
     this.#redis = redis;
   }
 
-  /** Makes the attempt and records its result. Nothing is recorded if `signal` aborts the attempt. */
-  async runAndRecord(webhook: string, attempt: () => Promise<void>, signal?: AbortSignal): Promise<void> {
+  /**
+   * Makes the attempt and records its result. A warning of the channel is recorded like a failure, so that it opens a problem.
+   * Nothing is recorded if `signal` aborts the attempt.
+   */
+  async runAndRecord(
+    webhook: string,
+    channel: Channel,
+    attempt: () => Promise<void>,
+    signal?: AbortSignal,
+  ): Promise<void> {
     try {
       await attempt();
     } catch (error) {
       if (signal?.aborted !== true) this.record(webhook, { error });
       throw error;
     }
-    this.record(webhook, undefined);
+    this.record(webhook, channel.warning && { error: channel.warning });
   }
 
   /** Records the result of an attempt. */

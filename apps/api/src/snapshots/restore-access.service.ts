@@ -35,7 +35,7 @@ export class RestoreAccessService {
   ): Promise<FoundSnapshot | undefined> {
     if (caller.clusters === undefined || scope.cluster === undefined) return undefined;
     await this.clusterAccess.listAll();
-    if (this.clusterAccess.knowsLabels(scope.cluster)) return undefined;
+    if (this.clusterAccess.getLabels(scope.cluster) !== undefined) return undefined;
     const foundSnapshot = await this.finder.find(withoutClusterLimit(caller), snapshot, scope);
     const { store, ring } = await this.boot.stores.open(foundSnapshot.store, 'read');
     const { labels } = await readSummary(clusterByName(store, ring, foundSnapshot.cluster), foundSnapshot.id);

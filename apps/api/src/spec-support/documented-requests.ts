@@ -38,8 +38,8 @@ export function* iterateParameterValues(kind: 'good' | 'bad'): Generator<readonl
   for (const operation of operations) {
     for (const { in: place, name, schema } of operation.parameters ?? []) {
       const parameter = JSON.stringify([place, name, schema]);
-      // A valid cursor can only come from a previous page.
-      if (seen.has(parameter) || (kind === 'good' && name === 'cursor')) continue;
+      // A valid cursor can only come from a previous page, and a wait needs a worker.
+      if (seen.has(parameter) || (kind === 'good' && ['cursor', 'wait'].includes(name))) continue;
       seen.add(parameter);
       for (const values of listTestValues(schema)[kind]) yield [operation, { [`${place} ${name}`]: values }];
     }

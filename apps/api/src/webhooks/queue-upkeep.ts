@@ -5,6 +5,7 @@ import {
   retryDeadLetter,
   webhookQueue,
 } from '@etcd-kloset/jobs/internal';
+import { receivesCloudEvents } from '@etcd-kloset/notify';
 import { type Background, type Boot, startBackgroundLoop, type WebhookConfig } from '@etcd-kloset/platform';
 import { HOUR_MS, unlessAborted } from '@etcd-kloset/timing';
 import { type WebhookJobQueue, type WebhookQueues } from '../queues/webhook-queues.ts';
@@ -17,10 +18,9 @@ export async function configureQueueRateLimit(
   queue: WebhookJobQueue,
   { format }: Pick<WebhookConfig, 'format'>,
 ): Promise<void> {
-  const limitUpdatePromises =
-    format === 'cloudevents'
-      ? [queue.removeGlobalConcurrency(), queue.removeGlobalRateLimit()]
-      : [queue.setGlobalConcurrency(1), queue.setGlobalRateLimit(1, 1000)];
+  const limitUpdatePromises = receivesCloudEvents(format)
+    ? [queue.removeGlobalConcurrency(), queue.removeGlobalRateLimit()]
+    : [queue.setGlobalConcurrency(1), queue.setGlobalRateLimit(1, 1000)];
   await orRedisError(Promise.all(limitUpdatePromises));
 }
 

@@ -10,6 +10,7 @@ import {
   isForWebhook,
   JobsError,
   keys,
+  listEventClusters,
   queuesWithWork,
   queueWebhook,
   RECEIVER_OUTAGE_MS,
@@ -21,12 +22,13 @@ import {
 import {
   type Background,
   type Boot,
+  createClusterSelector,
   startBackgroundLoop,
   requireChannelSettings,
   type WebhookConfig,
   type FileNames,
 } from '@etcd-kloset/platform';
-import { Channel, isReportedAsProblem } from '@etcd-kloset/notify';
+import { Channel, isReportedAsProblem, receivesCloudEvents } from '@etcd-kloset/notify';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { type Job, type Worker } from 'bullmq';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
@@ -35,7 +37,7 @@ import { type Queues, startWorker } from '../queues/queues.ts';
 import { type WebhookQueues } from '../queues/webhook-queues.ts';
 import { DeliveryLog } from '../problems/delivery-log.ts';
 import { configureQueueRateLimit } from './queue-upkeep.ts';
-import { narrowIncidentEvent } from '../events/narrow-incident-event.ts';
+import { tailorEvent } from '../events/tailor-event.ts';
 
 /** Queues are polled, because other replicas add events and failed deliveries become due again. */
 const POLL_INTERVAL_MS = 1000;
@@ -164,14 +166,14 @@ function createDeliveryProcessor(
     if (lastDeliveryFailedRetryably && isExpiredBeforeFirstAttempt(job)) throw expiredError(webhook);
     const channel = new Channel(requireChannelSettings(config, name));
     try {
-      await deliveryLog.runAndRecord(name, () => channel.sendEvent(job.data.event, signal), signal);
+      await deliveryLog.runAndRecord(name, channel, () => channel.sendEvent(job.data.event, signal), signal);
       lastDeliveryFailedRetryably = false;
       return 'delivered';
     } catch (error) {
       lastDeliveryFailedRetryably = isKlosetError(error) && error.retryable;
       const retryAfterMs = isKlosetError(error) ? error.context['retryAfterMs'] : undefined;
       // The rate limits of providers apply to the whole channel, not to one message.
-      if (typeof retryAfterMs === 'number' && retryAfterMs > 0 && webhook.format !== 'cloudevents')
+      if (typeof retryAfterMs === 'number' && retryAfterMs > 0 && !receivesCloudEvents(webhook.format))
         await queues.getOrOpen(name).rateLimit(retryAfterMs);
       throw error;
     }
@@ -231,13 +233,15 @@ export function startWebhookForwarder(
       consumer: `${hostname()}-${process.pid}`,
       signal,
       async handler(event) {
+        let labelRefresh: Promise<unknown> | undefined;
         // A failure for one webhook must not keep the event from the others.
         const forwardResults = await Promise.allSettled([
           saveFailureEventAsProblem(redis, event),
           ...config.webhooks.map(async (webhook) => {
-            const selected = wantsEvent(webhook, event)
-              ? await applyClusterSelector(webhook, event, clusterAccess)
-              : undefined;
+            if (!wantsEvent(webhook, event)) return;
+            if (createClusterSelector(webhook) !== undefined)
+              await (labelRefresh ??= refreshLabels(event, clusterAccess));
+            const selected = applyClusterSelector(webhook, event, clusterAccess);
             if (selected === undefined) return;
             const queue = queues.webhooks.getOrOpen(webhook.name);
             await configureQueueRateLimit(queue, webhook);
@@ -271,13 +275,13 @@ export function startWebhookForwarder(
 }
 
 /**
- * Whether to forward the event to this webhook. Channels for people (any format but `cloudevents`) receive problems
+ * Whether to forward the event to this webhook. Channels for people (any format but `cloudevents` and `bullmq`) receive problems
  * from the notifier instead. Except for PagerDuty, they also receive the other events that they list.
  */
 function wantsEvent({ format, events: subscribedEventTypes }: WebhookConfig, event: CloudEvent): boolean {
   // The notifier delivers incidents to a webhook that lists them, so that they arrive even without Redis.
   if ('problem' in event.data && subscribedEventTypes?.includes('problem.opened') === true) return false;
-  if (format === 'cloudevents') return isForWebhook(subscribedEventTypes, event);
+  if (receivesCloudEvents(format)) return isForWebhook(subscribedEventTypes, event);
   return (
     format !== 'pagerduty' &&
     subscribedEventTypes?.includes(event.type) === true &&
@@ -285,21 +289,23 @@ function wantsEvent({ format, events: subscribedEventTypes }: WebhookConfig, eve
   );
 }
 
-/** Returns undefined if the event concerns none of the webhook's clusters. It throws if their labels cannot be read. */
-async function applyClusterSelector(
-  { name, clusters }: WebhookConfig,
+/** Reads the current labels of the event's clusters, because those in the event come from Redis, which is not trusted. */
+async function refreshLabels({ data }: CloudEvent, clusterAccess: ClusterAccessService): Promise<void> {
+  if ('problem' in data) await clusterAccess.listAll();
+  else if ('cluster' in data) await clusterAccess.refreshLabels(data.cluster);
+}
+
+/** Returns undefined if the event concerns none of the webhook's clusters. */
+function applyClusterSelector(
+  webhook: WebhookConfig,
   event: CloudEvent,
   clusterAccess: ClusterAccessService,
-): Promise<CloudEvent | undefined> {
-  if (clusters === undefined) return event;
-  const { data } = event;
-  const maySee = (cluster: string): boolean =>
-    clusterAccess.maySee({ name, role: 'viewer', clusters }, cluster);
-  if ('problem' in data) {
-    await clusterAccess.listAll();
-    return data.clusters.some(maySee) ? narrowIncidentEvent(event, maySee) : undefined;
-  }
-  if (!('cluster' in data)) return undefined;
-  await clusterAccess.refreshLabels(data.cluster);
-  return maySee(data.cluster) ? event : undefined;
+): CloudEvent | undefined {
+  const selects = createClusterSelector(webhook);
+  if (selects === undefined) return tailorEvent(event, clusterAccess, () => true);
+  const isCovered = (cluster: string): boolean => {
+    const labels = clusterAccess.getLabels(cluster) ?? (webhook.clusters === undefined ? {} : undefined);
+    return labels !== undefined && selects(labels, cluster);
+  };
+  return listEventClusters(event).some(isCovered) ? tailorEvent(event, clusterAccess, isCovered) : undefined;
 }

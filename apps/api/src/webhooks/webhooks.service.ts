@@ -77,7 +77,7 @@ export class WebhooksService {
   async sendTest(caller: Principal, webhook: string): Promise<WebhookTestView> {
     const channel = new Channel(requireChannelSettings(this.boot.config, webhook));
     try {
-      await new DeliveryLog(this.redis).runAndRecord(webhook, () => channel.sendTest(caller.name));
+      await new DeliveryLog(this.redis).runAndRecord(webhook, channel, () => channel.sendTest(caller.name));
       return { delivered: true };
     } catch (error) {
       if (!isKlosetError(error)) throw error;
@@ -100,12 +100,14 @@ async function describeWebhook(
   webhook: WebhookConfig,
   undeliveredIncidents: number,
 ): Promise<WebhookView> {
-  const { name, format, events: subscribedEventTypes, clusters } = webhook;
+  const { name, format, events: subscribedEventTypes, clusters, clusterNames } = webhook;
   const queue = webhookQueues.getOrOpen(name);
   return {
     name,
     format,
     clusters,
+    clusterNames: clusterNames && [...clusterNames],
+    queue: format === 'bullmq' ? (webhook.queue?.name ?? name) : undefined,
     events: subscribedEventTypes && [...subscribedEventTypes],
     server: readRedactedUrl(webhook),
     pending: undeliveredIncidents + (await queue.getJobCountByTypes('waiting', 'active', 'delayed')),
@@ -116,7 +118,8 @@ async function describeWebhook(
 
 function readRedactedUrl(webhook: WebhookConfig): string | undefined {
   try {
-    return redactWebhookUrl(readWebhookSecrets(webhook).url);
+    const { url } = readWebhookSecrets(webhook);
+    return url === '' ? undefined : redactWebhookUrl(url);
   } catch (error) {
     // The error is ignored here, because a webhook test or the next delivery reports which file is missing.
     if (isKlosetError(error)) return undefined;

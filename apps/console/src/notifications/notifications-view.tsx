@@ -8,7 +8,7 @@ import { ProblemFindings } from '../problems/problem-finding.tsx';
 import { formatLabels } from '../ui/cluster-labels.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { Finding } from '../ui/finding.tsx';
-import { formatCount, formatCountWithNoun } from '../ui/format.ts';
+import { formatCount, formatCountWithNoun, formatTruncatedNameList } from '../ui/format.ts';
 import { usePageTitle } from '../ui/page-title.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
@@ -53,6 +53,7 @@ export default function NotificationsView() {
 /** What a channel gets if its configuration lists no events. */
 const DEFAULT_CONTENT: Record<Webhook['format'], string> = {
   cloudevents: 'every event except backup progress and reads of values',
+  bullmq: 'every event except backup progress and reads of values',
   slack: 'problems and warnings',
   teams: 'problems and warnings',
   email: 'problems and warnings',
@@ -67,6 +68,8 @@ function WebhookChannel({ channel }: { readonly channel: Webhook }) {
     server,
     events: subscribedEventTypes,
     clusters: clusterLabelSelector,
+    clusterNames,
+    queue,
     pending: pendingNotificationCount,
     lastSuccessAt,
     error,
@@ -80,12 +83,15 @@ function WebhookChannel({ channel }: { readonly channel: Webhook }) {
       <Group justify="space-between" wrap="nowrap">
         <div className="long">
           <strong>{name}</strong>{' '}
-          <span className="dim">{server === undefined ? format : `${format}, ${server}`}</span>
+          <span className="dim">
+            {[format, queue === undefined ? [] : `queue ${queue}`, server ?? []].flat().join(', ')}
+          </span>
           <div className="dim small">
             Gets {subscribedEventTypes?.join(', ') ?? DEFAULT_CONTENT[format]}
             {clusterLabelSelector !== undefined &&
               `, for the clusters with ${formatLabels(clusterLabelSelector)}`}
-            . Last delivery: {lastSuccessAt === undefined ? 'never' : <RelativeTime time={lastSuccessAt} />}.
+            {clusterNames !== undefined && `, for ${formatTruncatedNameList(clusterNames)}`}. Last delivery:{' '}
+            {lastSuccessAt === undefined ? 'never' : <RelativeTime time={lastSuccessAt} />}.
             {pendingNotificationCount > 0 && ` Waiting to be sent: ${formatCount(pendingNotificationCount)}.`}
           </div>
         </div>
@@ -100,7 +106,12 @@ function WebhookChannel({ channel }: { readonly channel: Webhook }) {
         </Button>
       </Group>
       {error !== undefined && (
-        <Finding tone="error" title="Last delivery failed" message={error.message} advice={error.advice} />
+        <Finding
+          tone="error"
+          title={error.code === 'webhook.queue-unread' ? 'Nobody reads the queue' : 'Last delivery failed'}
+          message={error.message}
+          advice={error.advice}
+        />
       )}
       {sendTestMutation.error !== null && <ErrorAlert error={sendTestMutation.error} />}
       {sendTestMutation.data?.delivered === true && (

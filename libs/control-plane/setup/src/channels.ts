@@ -40,6 +40,12 @@ export async function planNotificationChannels(
 
 function readChannels(file: string): HostChannel[] {
   const config = loadConfiguration(file, {});
+  const queueChannel = config.webhooks.find(({ format }) => format === 'bullmq');
+  if (queueChannel !== undefined)
+    throw new UsageError(
+      `The webhook ${queueChannel.name} in ${file} is a BullMQ queue, to which only the services deliver.`,
+      'Remove it from the file for the hosts, or use the format cloudevents.',
+    );
   if (config.webhooks.length > 0) return toHostChannels(config);
   throw new UsageError(`${file} has no webhook.`, 'List the channels below `webhooks`.');
 }

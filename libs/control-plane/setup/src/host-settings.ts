@@ -9,7 +9,7 @@ import { SetupError } from './errors.ts';
 export type HostRole = 'member' | 'retention';
 
 /** A notification channel, with the content of the files that its configuration names. */
-export interface HostChannel extends Omit<ChannelSettings, 'selects' | 'readSecrets'> {
+export interface HostChannel extends Omit<ChannelSettings, 'selects' | 'readSecrets' | 'addToQueue'> {
   readonly secrets: ReturnType<ChannelSettings['readSecrets']>;
 }
 

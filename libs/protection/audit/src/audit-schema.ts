@@ -84,7 +84,7 @@ export const clusterAuditSchema = z.object({
       action: z
         .string()
         .describe(
-          '`download`, `read`, `restore`, `recover`, `ticket`, `task`, `retention`, `policy`, `cluster` or `keys`.',
+          '`backup`, `download`, `read`, `restore`, `recover`, `ticket`, `task`, `retention`, `policy`, `cluster` or `keys`.',
         ),
       detail: z.string(),
       snapshot: z.string().nullable(),

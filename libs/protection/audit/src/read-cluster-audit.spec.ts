@@ -63,7 +63,8 @@ describe('the audit report', () => {
     let beforePrune;
     for (let hour = 0; hour < 5 * 24; hour++) {
       if (hour > 8 && hour < 15) continue;
-      const snapshot = await backUp(hour);
+      const request = { job: 'job', trigger: 'api', requesters: ['ci', 'bob'] };
+      const snapshot = await backUp(hour, hour === 5 ? { request } : {});
       if (hour === 3)
         await putReport(
           cluster,
@@ -80,6 +81,9 @@ describe('the audit report', () => {
     for (const id of markers.report) storage.lose(markerName(cluster.id, 'report', id));
 
     expect(await readAudit()).toEqual(beforePrune);
+    expect((await readAudit()).access.filter(({ action }) => action === 'backup')).toMatchObject(
+      ['ci', 'bob'].map((actor) => ({ actor, time: atHour(5).toISOString() })),
+    );
     expect(beforePrune).toMatchObject({
       rpo: { metSeconds: 19 * HOUR, missedSeconds: 5 * HOUR, unknownSeconds: 0 },
       longestGap: { from: atHour(8).toISOString(), seconds: 7 * HOUR, isExact: true },

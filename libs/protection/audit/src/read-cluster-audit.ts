@@ -8,6 +8,7 @@ import {
   readBackupEvidence,
   readJournalEntries,
   readPolicy,
+  type SnapshotFact,
   type StoredPolicy,
   type TaskResult,
   JOURNAL_RETENTION_MS,
@@ -108,22 +109,37 @@ export async function readClusterAudit(
         Date.parse(since) < period.end && (endedAt === null || Date.parse(endedAt) >= period.start),
     ),
     accessRecordedSince: findRecordingStart([journal[0]?.time]),
-    access: [...actions.entries, ...describePolicyEntries(history).filter(isInPeriod)]
-      .sort((a, b) => +a.time - +b.time)
-      .map(({ time, actor, signer, body }) => ({
-        time: time.toISOString(),
-        actor,
-        key: describeRole(signer),
-        snapshot: null,
-        revision: null,
-        ...body,
-      })),
+    access: [
+      ...[...actions.entries, ...describePolicyEntries(history).filter(isInPeriod)].map(
+        ({ time, actor, signer, body }) => ({
+          time: time.toISOString(),
+          actor,
+          key: describeRole(signer),
+          snapshot: null,
+          revision: null,
+          ...body,
+        }),
+      ),
+      ...snapshots.filter(isInPeriod).flatMap(describeBackupRequests),
+    ].sort((a, b) => Date.parse(a.time) - Date.parse(b.time)),
     unreadable: [policy, actions, incidents, locks].reduce(
       (sum, { rejected }) => sum + rejected.length,
       evidence.unreadableCount,
     ),
     ...(unreadStores.length > 0 && { unreadStores }),
   };
+}
+
+function describeBackupRequests({ id, time, requesters = [] }: SnapshotFact): ClusterAudit['access'] {
+  return requesters.map((actor) => ({
+    time,
+    actor,
+    key: describeRole('writer'),
+    action: 'backup',
+    detail: 'requested a backup',
+    snapshot: id,
+    revision: null,
+  }));
 }
 
 function findEarliest(times: readonly (Date | string | undefined)[]): number {

@@ -1,6 +1,7 @@
 import {
   type CloudEvent,
   deliver,
+  type JobsError,
   makeEvent,
   postToWebhook,
   type ReadFailure,
@@ -30,6 +31,8 @@ const UPTIME_KUMA_MESSAGE_LENGTH = 250;
 /** Sends to one channel, in its format. Every method makes one attempt, and throws a KlosetError if it fails. */
 export class Channel {
   readonly #settings: ChannelSettings;
+  /** Set if the last event was delivered, but its receiver needs attention. */
+  warning: JobsError | undefined;
 
   constructor(settings: ChannelSettings) {
     this.#settings = settings;
@@ -65,6 +68,9 @@ export class Channel {
         });
         return;
       }
+      case 'bullmq':
+        this.warning = await settings.addToQueue!(event);
+        return;
       case 'slack':
         return this.#post(secrets, buildSlackMessage(message), signal, readSlackFailure);
       case 'teams':

@@ -11,8 +11,8 @@ import {
   SEVERITIES,
   type Severity,
 } from '@etcd-kloset/health';
-import { type EventData } from '@etcd-kloset/jobs/webhooks';
-import { type ChannelSettings, type Labels } from './channel-settings.ts';
+import { type EventData, findCommonLabels } from '@etcd-kloset/jobs/webhooks';
+import { type ChannelSettings, type Labels, receivesCloudEvents } from './channel-settings.ts';
 import { buildDedupKey } from './payloads.ts';
 import { type NotifiedIncident } from './state.ts';
 
@@ -44,7 +44,7 @@ export function selectChannelProblems(
   if (coversCluster === undefined) return problemsExceptOwnFailure;
   return filterProblemsByCluster(
     { problems: problemsExceptOwnFailure },
-    (cluster) => labelsByCluster.has(cluster) && coversCluster(labelsByCluster.get(cluster)!),
+    (cluster) => labelsByCluster.has(cluster) && coversCluster(labelsByCluster.get(cluster)!, cluster),
     true,
   );
 }
@@ -105,7 +105,7 @@ function isSubscribed(
   if (subscribedEventTypes?.includes('problem.opened') === true) return true;
   // Without that subscription, a CloudEvents receiver gets incidents from the event stream. If it rejects the type, the
   // event then becomes a dead letter, and is not retried for ever.
-  if (format === 'cloudevents') return false;
+  if (receivesCloudEvents(format)) return false;
   if (subscribedEventTypes === undefined) return format !== 'pagerduty' || severity !== 'warning';
   return [problem, ...consequences].some(({ code }) =>
     PROBLEM_KINDS[code].events.some((type) => subscribedEventTypes.includes(type)),
@@ -114,7 +114,7 @@ function isSubscribed(
 
 function buildIncidentNotification(
   { problem, consequences, severity, clusters }: Incident,
-  { findStoreAddress = (store) => store }: Situation,
+  { labels, findStoreAddress = (store) => store }: Situation,
   { source }: Subscription,
 ): NotifiedIncident {
   const { id, code, store, since, cause, remedy } = problem;
@@ -125,6 +125,7 @@ function buildIncidentNotification(
     severity,
     store,
     clusters: [...clusters],
+    clusterLabels: findCommonLabels(clusters, (cluster) => labels.get(cluster)),
     since,
     cause,
     consequences: [...new Set(consequences.map((each) => PROBLEM_KINDS[each.code].title))],

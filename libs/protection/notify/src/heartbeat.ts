@@ -91,7 +91,7 @@ function buildHealthPing(
   if (rootCauseLines.length > 0) return { kind: 'fail', text: rootCauseLines.join('\n') };
   const coveredClusters = new Set(
     [...labelsByCluster].flatMap(([name, clusterLabels]) =>
-      channel.selects?.(clusterLabels) === false ? [] : name,
+      channel.selects?.(clusterLabels, name) === false ? [] : name,
     ),
   );
   const unconfirmedClusters = problemList.unconfirmed.filter(({ cluster }) => coveredClusters.has(cluster));

@@ -1,5 +1,5 @@
 export { Channel } from './channel.ts';
-export { type ChannelSettings } from './channel-settings.ts';
+export { type ChannelSettings, receivesCloudEvents } from './channel-settings.ts';
 export { listCurrentIncidents } from './compare-incidents.ts';
 export { isReportedAsProblem, truncate } from './message.ts';
 export { buildDedupKey } from './payloads.ts';

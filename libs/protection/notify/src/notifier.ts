@@ -12,7 +12,7 @@ import { type ProblemList } from '@etcd-kloset/health';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { createLimiter } from '@etcd-kloset/timing';
 import { Channel } from './channel.ts';
-import { type ChannelSettings } from './channel-settings.ts';
+import { type ChannelSettings, receivesCloudEvents } from './channel-settings.ts';
 import { type Change, listIncidentChangesToSend, type Situation } from './compare-incidents.ts';
 import { planHeartbeat } from './heartbeat.ts';
 import { type ChannelState, type NotifierState, type NotifierStateStore } from './state.ts';
@@ -216,7 +216,7 @@ function planRetry(error: unknown, previousRetry: ChannelState['retry'], now: nu
  * recovery commands are never combined.
  */
 function batchChanges(changes: readonly Change[], { format }: ChannelSettings): Change[][] {
-  if (format === 'pagerduty' || format === 'cloudevents') return changes.map((change) => [change]);
+  if (format === 'pagerduty' || receivesCloudEvents(format)) return changes.map((change) => [change]);
   const changesByProblemKind = Map.groupBy(changes, ({ isResolution, incident: { data } }) =>
     isResolution ? data.code : `${data.code} ${data.severity} ${data.command ?? ''}`,
   );

@@ -215,7 +215,7 @@ export interface paths {
     put?: never;
     /**
      * Back up a cluster
-     * @description The snapshot contains everything that was written before the request. The request joins a backup that has not started yet (`joined` is true) and adds its labels to it. Otherwise a new backup is queued behind the running one. Repeating a request with the same `Idempotency-Key` within 24 hours returns the first response.
+     * @description The snapshot contains everything that was written before the request. The request joins a backup that has not started yet (`joined` is true) and adds its labels to it. Otherwise a new backup is queued behind the running one. Repeating a request with the same `Idempotency-Key` within 24 hours returns the first response, or with `wait` waits for the same backup.
      *
      *     Needs the role `requester`.
      */
@@ -1739,7 +1739,7 @@ export interface components {
     };
     ClusterAudit: {
       access: {
-        /** @description `download`, `read`, `restore`, `recover`, `ticket`, `task`, `retention`, `policy`, `cluster` or `keys`. */
+        /** @description `backup`, `download`, `read`, `restore`, `recover`, `ticket`, `task`, `retention`, `policy`, `cluster` or `keys`. */
         action: string;
         /** @description The user or API key, as the program that wrote the entry named it. */
         actor: string;
@@ -2472,6 +2472,16 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         result: {
           /**
            * @description The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.
@@ -2501,6 +2511,8 @@ export interface components {
           warnings: string[];
         };
         store: string;
+        /** @enum {string} */
+        trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
       };
       /** @constant */
       datacontenttype: 'application/json';
@@ -2523,6 +2535,16 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         result: {
           /**
            * @description The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.
@@ -2552,6 +2574,8 @@ export interface components {
           warnings: string[];
         };
         store: string;
+        /** @enum {string} */
+        trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
       };
       /** @constant */
       datacontenttype: 'application/json';
@@ -2577,12 +2601,24 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
           message: string;
         };
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         store: string;
+        /** @enum {string} */
+        trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
       };
       /** @constant */
       datacontenttype: 'application/json';
@@ -2605,12 +2641,24 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
           message: string;
         };
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         store: string;
+        /** @enum {string} */
+        trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
       };
       /** @constant */
       datacontenttype: 'application/json';
@@ -2636,9 +2684,21 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
         reason: string;
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         snapshot: string;
         store: string;
+        /** @enum {string} */
+        trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
       };
       /** @constant */
       datacontenttype: 'application/json';
@@ -2661,9 +2721,21 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
         reason: string;
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         snapshot: string;
         store: string;
+        /** @enum {string} */
+        trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
       };
       /** @constant */
       datacontenttype: 'application/json';
@@ -2689,6 +2761,14 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
         progress: {
           chunks: {
             cut: number;
@@ -2704,7 +2784,11 @@ export interface components {
           storedBytes: number;
           streamBytes: number;
         };
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         store: string;
+        /** @enum {string} */
+        trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
       };
       /** @constant */
       datacontenttype: 'application/json';
@@ -2727,6 +2811,14 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
         progress: {
           chunks: {
             cut: number;
@@ -2742,7 +2834,11 @@ export interface components {
           storedBytes: number;
           streamBytes: number;
         };
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         store: string;
+        /** @enum {string} */
+        trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
       };
       /** @constant */
       datacontenttype: 'application/json';
@@ -2768,10 +2864,20 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         joined: boolean;
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
         /** Format: uuid */
         request: string;
         requestedBy?: string;
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         store: string;
         /** @enum {string} */
         trigger: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
@@ -2797,10 +2903,20 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         joined: boolean;
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
         /** Format: uuid */
         request: string;
         requestedBy?: string;
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         store: string;
         /** @enum {string} */
         trigger: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
@@ -2831,7 +2947,19 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         store: string;
+        /** @enum {string} */
+        trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
       };
       /** @constant */
       datacontenttype: 'application/json';
@@ -2856,7 +2984,19 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         store: string;
+        /** @enum {string} */
+        trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
       };
       /** @constant */
       datacontenttype: 'application/json';
@@ -2882,9 +3022,21 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
         reason: string;
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         snapshot: string;
         store: string;
+        /** @enum {string} */
+        trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
       };
       /** @constant */
       datacontenttype: 'application/json';
@@ -2907,9 +3059,21 @@ export interface components {
         /** Format: uuid */
         backup: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
+        /** @description The labels of all requests for the backup. */
+        labels?: {
+          [key: string]: string;
+        };
         reason: string;
+        /** @description The names of all requesters, including those of joined requests. */
+        requesters?: string[];
         snapshot: string;
         store: string;
+        /** @enum {string} */
+        trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
       };
       /** @constant */
       datacontenttype: 'application/json';
@@ -2934,6 +3098,10 @@ export interface components {
       data: {
         behindMs: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         store: string;
         until?: string;
       };
@@ -2957,6 +3125,10 @@ export interface components {
       data: {
         behindMs: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         store: string;
         until?: string;
       };
@@ -2982,6 +3154,10 @@ export interface components {
     EventClusterCaughtUp: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         store: string;
         until: string;
       };
@@ -3004,6 +3180,10 @@ export interface components {
     EventClusterCaughtUpOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         store: string;
         until: string;
       };
@@ -3029,6 +3209,10 @@ export interface components {
     EventClusterChanged: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         requestedBy?: string;
         store: string;
       };
@@ -3051,6 +3235,10 @@ export interface components {
     EventClusterChangedOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         requestedBy?: string;
         store: string;
       };
@@ -3077,6 +3265,10 @@ export interface components {
       data: {
         ageMs?: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         missedAt: string;
         objectiveMs: number;
         store: string;
@@ -3101,6 +3293,10 @@ export interface components {
       data: {
         ageMs?: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         missedAt: string;
         objectiveMs: number;
         store: string;
@@ -3128,6 +3324,10 @@ export interface components {
       data: {
         after: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         reason: string;
         store: string;
       };
@@ -3151,6 +3351,10 @@ export interface components {
       data: {
         after: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         reason: string;
         store: string;
       };
@@ -3176,6 +3380,10 @@ export interface components {
     EventClusterMassDeletion: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         /** @description The command that restores the whole cluster to that revision. */
         command: string;
         /** @description The number of deleted keys, without routine kinds such as events, leases and pods. */
@@ -3231,6 +3439,10 @@ export interface components {
     EventClusterMassDeletionOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         /** @description The command that restores the whole cluster to that revision. */
         command: string;
         /** @description The number of deleted keys, without routine kinds such as events, leases and pods. */
@@ -3290,6 +3502,10 @@ export interface components {
       data: {
         ageMs?: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         objectiveMs: number;
         store: string;
       };
@@ -3313,6 +3529,10 @@ export interface components {
       data: {
         ageMs?: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         objectiveMs: number;
         store: string;
       };
@@ -3339,6 +3559,10 @@ export interface components {
       data: {
         ageMs?: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         objectiveMs: number;
         store: string;
         wasOverdue: boolean;
@@ -3363,6 +3587,10 @@ export interface components {
       data: {
         ageMs?: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         objectiveMs: number;
         store: string;
         wasOverdue: boolean;
@@ -3389,6 +3617,10 @@ export interface components {
     EventClusterRegistered: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         requestedBy?: string;
         store: string;
       };
@@ -3411,6 +3643,10 @@ export interface components {
     EventClusterRegisteredOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         requestedBy?: string;
         store: string;
       };
@@ -3436,6 +3672,10 @@ export interface components {
     EventClusterRemoved: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         requestedBy?: string;
         store: string;
       };
@@ -3458,6 +3698,10 @@ export interface components {
     EventClusterRemovedOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         requestedBy?: string;
         store: string;
       };
@@ -3483,6 +3727,10 @@ export interface components {
     EventClusterUnreachable: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
@@ -3509,6 +3757,10 @@ export interface components {
     EventClusterUnreachableOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
@@ -3539,6 +3791,10 @@ export interface components {
       data: {
         bytes: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         from: string;
         objects: number;
         snapshot: string;
@@ -3564,6 +3820,10 @@ export interface components {
       data: {
         bytes: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         from: string;
         objects: number;
         snapshot: string;
@@ -3591,6 +3851,10 @@ export interface components {
     EventCopyFailed: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
@@ -3619,6 +3883,10 @@ export interface components {
     EventCopyFailedOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
@@ -3746,6 +4014,10 @@ export interface components {
     EventDrillFailed: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
@@ -3774,6 +4046,10 @@ export interface components {
     EventDrillFailedOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
@@ -3810,6 +4086,10 @@ export interface components {
          */
         afterDataLoss?: true;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         recoveryMs: number;
         revision?: number;
         snapshot: string;
@@ -3839,6 +4119,10 @@ export interface components {
          */
         afterDataLoss?: true;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         recoveryMs: number;
         revision?: number;
         snapshot: string;
@@ -3866,6 +4150,10 @@ export interface components {
     EventProblemOpened: {
       data: {
         cause: string;
+        /** @description The labels that all of `clusters` have in common. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         clusters: string[];
         code: string;
         command?: string;
@@ -3898,6 +4186,10 @@ export interface components {
     EventProblemOpenedOutput: {
       data: {
         cause: string;
+        /** @description The labels that all of `clusters` have in common. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         clusters: string[];
         code: string;
         command?: string;
@@ -3933,6 +4225,10 @@ export interface components {
     EventProblemResolved: {
       data: {
         cause: string;
+        /** @description The labels that all of `clusters` have in common. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         clusters: string[];
         code: string;
         command?: string;
@@ -3965,6 +4261,10 @@ export interface components {
     EventProblemResolvedOutput: {
       data: {
         cause: string;
+        /** @description The labels that all of `clusters` have in common. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         clusters: string[];
         code: string;
         command?: string;
@@ -4000,6 +4300,10 @@ export interface components {
     EventRequestRefused: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
@@ -4028,6 +4332,10 @@ export interface components {
     EventRequestRefusedOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
@@ -4059,6 +4367,10 @@ export interface components {
     EventRestoreStarted: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         detail: string;
         requestedBy: string;
         revision?: number;
@@ -4084,6 +4396,10 @@ export interface components {
     EventRestoreStartedOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         detail: string;
         requestedBy: string;
         revision?: number;
@@ -4112,6 +4428,10 @@ export interface components {
     EventRetentionResumed: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         store: string;
       };
       /** @constant */
@@ -4133,6 +4453,10 @@ export interface components {
     EventRetentionResumedOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         store: string;
       };
       /** @constant */
@@ -4157,6 +4481,10 @@ export interface components {
     EventRetentionStopped: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
@@ -4183,6 +4511,10 @@ export interface components {
     EventRetentionStoppedOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
@@ -4212,6 +4544,10 @@ export interface components {
     EventScheduleMissed: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         due: string;
         reason: string;
         store: string;
@@ -4235,6 +4571,10 @@ export interface components {
     EventScheduleMissedOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         due: string;
         reason: string;
         store: string;
@@ -4261,6 +4601,10 @@ export interface components {
     EventSnapshotDownloaded: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         requestedBy: string;
         revision?: number;
         snapshot: string;
@@ -4285,6 +4629,10 @@ export interface components {
     EventSnapshotDownloadedOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         requestedBy: string;
         revision?: number;
         snapshot: string;
@@ -4317,6 +4665,10 @@ export interface components {
          */
         afterDataLoss?: true;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         /** @constant */
         endedKeys?: true;
         /** @enum {string} */
@@ -4349,6 +4701,10 @@ export interface components {
          */
         afterDataLoss?: true;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         /** @constant */
         endedKeys?: true;
         /** @enum {string} */
@@ -4379,6 +4735,10 @@ export interface components {
     EventSnapshotsForgotten: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         count: number;
         snapshots: string[];
         store: string;
@@ -4402,6 +4762,10 @@ export interface components {
     EventSnapshotsForgottenOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         count: number;
         snapshots: string[];
         store: string;
@@ -4479,6 +4843,10 @@ export interface components {
     EventStoreDamaged: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         problems: number;
         snapshots: number;
         store: string;
@@ -4502,6 +4870,10 @@ export interface components {
     EventStoreDamagedOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         problems: number;
         snapshots: number;
         store: string;
@@ -4827,6 +5199,10 @@ export interface components {
       data: {
         bytes: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         objects: number;
         requestedAt: string;
         snapshot: string;
@@ -4852,6 +5228,10 @@ export interface components {
       data: {
         bytes: number;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         objects: number;
         requestedAt: string;
         snapshot: string;
@@ -4879,6 +5259,10 @@ export interface components {
     EventThawFailed: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
@@ -4907,6 +5291,10 @@ export interface components {
     EventThawFailedOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         error: {
           advice?: string;
           code: string;
@@ -4939,6 +5327,10 @@ export interface components {
       data: {
         approvedBy?: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         prefix?: string;
         purpose?: string;
         requestedBy: string;
@@ -4966,6 +5358,10 @@ export interface components {
       data: {
         approvedBy?: string;
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         prefix?: string;
         purpose?: string;
         requestedBy: string;
@@ -4995,6 +5391,10 @@ export interface components {
     EventValuesRead: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         keys: string[];
         masked: boolean;
         requestedBy: string;
@@ -5020,6 +5420,10 @@ export interface components {
     EventValuesReadOutput: {
       data: {
         cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
         keys: string[];
         masked: boolean;
         requestedBy: string;
@@ -7091,6 +7495,7 @@ export interface components {
       version: string;
     };
     Webhook: {
+      clusterNames?: string[];
       /**
        * @example {
        *       "team": "payments"
@@ -7154,7 +7559,7 @@ export interface components {
         | 'webhook.test'
       )[];
       /** @enum {string} */
-      format: 'cloudevents' | 'slack' | 'teams' | 'pagerduty' | 'email' | 'heartbeat';
+      format: 'cloudevents' | 'bullmq' | 'slack' | 'teams' | 'pagerduty' | 'email' | 'heartbeat';
       /**
        * Format: date-time
        * @example 2026-11-24T19:31:45.123Z
@@ -7163,7 +7568,9 @@ export interface components {
       name: string;
       /** @description The number of events that are waiting for delivery or for a retry. */
       pending: number;
-      /** @description The scheme and the host of its URL. Missing if one of its files cannot be read. */
+      /** @description For the format `bullmq`: the name of the queue. */
+      queue?: string;
+      /** @description The scheme and the host of its URL. Missing if one of its files cannot be read, and for a queue in the Redis of the services. */
       server?: string;
     };
     WebhookPage: {
@@ -8670,7 +9077,10 @@ export interface operations {
   };
   requestBackup: {
     parameters: {
-      query?: never;
+      query?: {
+        /** @description Waits up to this many seconds for the result. The status is then 200 only if the store confirms a verified snapshot that follows no data loss. With 0, the request does not wait. */
+        wait?: number;
+      };
       header?: {
         /** @description A unique value that you choose, such as a UUID. */
         'idempotency-key'?: string;
@@ -8694,6 +9104,17 @@ export interface operations {
       };
     };
     responses: {
+      /** @description With `wait`: the snapshot is stored and verified, and follows no data loss. */
+      200: {
+        headers: {
+          /** @description The path of the new resource. */
+          Location: string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['AcceptedBackup'];
+        };
+      };
       /** @description The backup that was queued or joined. */
       202: {
         headers: {
@@ -8734,7 +9155,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Not found: `cluster.unknown`. */
+      /** @description Not found: `cluster.unknown`, `job.not-found`. */
       404: {
         headers: {
           [name: string]: unknown;
@@ -8752,7 +9173,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `idempotency.under-way`. */
+      /** @description Conflict with the current state: `idempotency.under-way`, `job.failed`, `job.unverified`, `job.after-data-loss`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -8799,6 +9220,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Internal server error: `service.failed`. */
       500: {
         headers: {
@@ -8813,6 +9243,15 @@ export interface operations {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Timeout: `job.unfinished`. */
+      504: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -10687,7 +11126,10 @@ export interface operations {
   };
   readJob: {
     parameters: {
-      query?: never;
+      query?: {
+        /** @description Waits up to this many seconds for the result. The status is then 200 only if the store confirms a verified snapshot that follows no data loss. With 0, the request does not wait. */
+        wait?: number;
+      };
       header?: never;
       path: {
         /** @description The id of a backup. */
@@ -10735,11 +11177,29 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Conflict with the current state: `job.failed`, `job.unverified`, `job.after-data-loss`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Too many requests: `http.too-many`. */
       429: {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -10755,11 +11215,20 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`. */
+      /** @description Service unavailable: `service.stopping`, `job.lost`, `redis.unreachable`. */
       503: {
         headers: {
           /** @description Seconds. */
           'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Timeout: `job.unfinished`. */
+      504: {
+        headers: {
           [name: string]: unknown;
         };
         content: {

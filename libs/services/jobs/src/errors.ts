@@ -63,6 +63,10 @@ export type JobsErrorCode =
   | 'webhook.refused'
   /** The receiver answered 410 Gone and wants no more events. */
   | 'webhook.gone'
+  /** The BullMQ queue of a webhook holds its maximum of unfinished jobs, so the event becomes a dead letter. */
+  | 'webhook.queue-full'
+  /** No consumer has taken the oldest job of a webhook's BullMQ queue for an hour. Events are still added. */
+  | 'webhook.queue-unread'
   /** The signing secret of the webhook is missing or empty. */
   | 'webhook.no-secret'
   /** No dead letter has this id. */

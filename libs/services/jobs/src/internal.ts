@@ -32,3 +32,6 @@ export { type MaintenanceJob } from './stores/store-jobs.ts';
 export { massDeletionSchema } from './events/event-types.ts';
 export { listChangedClusters, reportChangedCluster } from './stores/changed-clusters.ts';
 export { recordMassDeletion } from './stores/last-runs.ts';
+export { getBackupOrigin } from './backup/backup-origin.ts';
+export { listEventClusters, withClusterLabels } from './events/cluster-labels.ts';
+export { deliverToQueue, type EventQueue, inspectQueue } from './webhooks/deliver-to-queue.ts';

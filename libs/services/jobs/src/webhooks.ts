@@ -5,3 +5,4 @@ export { makeEvent } from './events/cloud-event.ts';
 export { type CloudEvent, type EventData } from './events/event-types.ts';
 export { summarizeEvent } from './events/summarize-event.ts';
 export { deliver, postToWebhook, type ReadFailure, toWebhookError } from './webhooks/deliver.ts';
+export { findCommonLabels } from './events/cluster-labels.ts';

@@ -49,6 +49,7 @@ export { combineGroupPermissions } from './auth/combine-group-permissions.ts';
 export { listRoles, type Principal, type Role, ROLES } from './config/principal.ts';
 export { readSecretSync } from './config/source/variables.ts';
 export { type ConfigurationInput } from './config/schema/file-schema.ts';
+export { createClusterSelector } from './notifications/channel-settings.ts';
 export { WEBHOOK_FORMATS } from './config/schema/webhooks-schema.ts';
 export { PlatformError, type PlatformErrorCode, WIDER_KEY_NEEDED } from './errors.ts';
 export { createHealthRegistry, type HealthReport } from './health/health-registry.ts';

@@ -121,7 +121,7 @@ export const requestBackup = defineRoute({
   description:
     'The snapshot contains everything that was written before the request. The request joins a backup that has not started yet (`joined` is true) and adds its labels to it. Otherwise a new backup is queued behind the running one. Repeating a request with the same `Idempotency-Key` within 24 hours returns the first response, or with `wait` waits for the same backup.',
   role: 'requester',
-  audit: { exempt: 'The snapshot and the event `backup.requested` record it.' },
+  audit: { exempt: 'The snapshot records its requesters, and the audit report lists them.' },
   params: clusterParams,
   query: waitQuery,
   headers: z.object({
@@ -216,7 +216,7 @@ export const retryJob = defineRoute({
   summary: 'Repeat a backup that failed or was cancelled',
   description: 'Queues a new backup whose `retryOf` names this job.',
   role: 'operator',
-  audit: { exempt: 'The snapshot and the event `backup.requested` record it.' },
+  audit: { exempt: 'The snapshot records its requesters, and the audit report lists them.' },
   params: jobParams,
   answers: {
     202: {

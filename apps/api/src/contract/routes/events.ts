@@ -98,13 +98,16 @@ const webhookSchema = z
     name: z.string(),
     format: z.enum(WEBHOOK_FORMATS),
     server: z.string().optional().meta({
-      description: 'The scheme and the host of its URL. Missing if one of its files cannot be read.',
+      description:
+        'The scheme and the host of its URL. Missing if one of its files cannot be read, and for a queue in the Redis of the services.',
     }),
     events: z.array(z.enum(EVENT_TYPES)).optional().meta({
       description:
         'The event types that the webhook receives. Missing if it receives the default types for its format.',
     }),
     clusters: labels.optional(),
+    clusterNames: z.array(z.string()).optional(),
+    queue: z.string().optional().meta({ description: 'For the format `bullmq`: the name of the queue.' }),
     pending: count.meta({
       description: 'The number of events that are waiting for delivery or for a retry.',
     }),

@@ -180,7 +180,10 @@ export function* findServiceProblems(
       code: 'channel.failing',
       subject: name,
       clusters: [],
-      cause: `The last delivery to the channel ${name} failed: ${asSentence(error.message)}`,
+      cause:
+        error.code === 'webhook.queue-unread'
+          ? asSentence(error.message)
+          : `The last delivery to the channel ${name} failed: ${asSentence(error.message)}`,
       remedy: `${error.advice ?? 'Check the receiver.'} Then send a test to the channel.`,
     };
   if (configurationError !== undefined)

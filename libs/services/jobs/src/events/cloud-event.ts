@@ -90,6 +90,19 @@ export function makeEvent<Type extends EventType>(
   return { ...event, summary: summarizeEvent(type, event.data) };
 }
 
+/** The fields that an event can do without, in the order in which they are left out. */
+const OMISSIBLE_FIELDS = ['labels', 'requesters', 'clusterLabels'];
+
+/** Leaves out labels and requesters until the event fits into `MAX_EVENT_BYTES`, so that they never cost the event itself. */
+export function fitEvent<Event extends CloudEvent>(event: Event): Event {
+  let fitted = event;
+  for (const field of OMISSIBLE_FIELDS) {
+    if (Buffer.byteLength(JSON.stringify(fitted)) <= MAX_EVENT_BYTES) break;
+    fitted = { ...fitted, data: { ...fitted.data, [field]: undefined } };
+  }
+  return fitted;
+}
+
 /** The subject is the cluster if the event has one, otherwise the store, otherwise the webhook. */
 function deriveSubject(data: EventData<EventType>): string {
   if ('problem' in data)

@@ -19,6 +19,9 @@ const rows = new Map(
   ]),
 );
 
+/** The page describes these fields once, instead of in each row. */
+const ROUTING_FIELDS = ['clusterLabels', 'labels', 'trigger', 'requesters'];
+
 describe('docs/reference/events.md', () => {
   it('lists all events, and no others', () => {
     expect([...rows.keys()]).toEqual(EVENT_TYPES);
@@ -29,6 +32,14 @@ describe('docs/reference/events.md', () => {
     const [, data, id] = rows.get(type)!;
     expect(data!.replaceAll('`', '').split(', ')).toEqual(listFields(type));
     expect(id).toBe(describeIdPattern(type));
+  });
+
+  it.each(EVENT_TYPES)('says which routing fields %s has', (type) => {
+    const fields = Object.keys(eventSchemas[type].shape);
+    const isAboutCluster = fields.includes('cluster') || fields.includes('problem');
+    const expected = type.startsWith('backup.') ? ROUTING_FIELDS : isAboutCluster ? ['clusterLabels'] : [];
+    expect(ROUTING_FIELDS.filter((name) => fields.includes(name))).toEqual(expected);
+    for (const name of expected) expect(docs).toMatch(new RegExp(`^\\| \`${name}\` `, 'm'));
   });
 
   it('shows a valid example event', () => {
@@ -74,9 +85,9 @@ describe('the README of jobs', () => {
 
 function listFields(type: EventType): string[] {
   const shape: Record<string, z.ZodType> = eventSchemas[type].shape;
-  return Object.entries(shape).map(([name, schema]) =>
-    schema.safeParse(undefined).success ? `${name}?` : name,
-  );
+  return Object.entries(shape)
+    .filter(([name]) => !ROUTING_FIELDS.includes(name))
+    .map(([name, schema]) => (schema.safeParse(undefined).success ? `${name}?` : name));
 }
 
 /** The id of the sample event, with each field value replaced by `<field name>`. */

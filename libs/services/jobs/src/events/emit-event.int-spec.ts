@@ -96,6 +96,23 @@ await describeWith(requireRedis(), 'emitting events', (program) => {
     expect(rest.map(({ event }) => event.type)).toEqual(['backup.mismatch']);
   });
 
+  it('adds no second final event if the job fails after its snapshot was announced', async () => {
+    const backup = randomUUID();
+    await emitOutcome(redis, backup, { ...RESULT, proof: 'proven' });
+    expect(await emitOnce(redis, 'backup.failed', { ...SAMPLES['backup.failed'], backup })).toBeUndefined();
+    expect(await stream()).toHaveLength(1);
+  });
+
+  it('adds the labels of the cluster, and leaves out the labels of the backup if both do not fit', async () => {
+    const labels = Object.fromEntries(
+      Array.from({ length: 50 }, (_, index) => [`l${index}`, 'x'.repeat(500)]),
+    );
+    const service = { ...redis, findClusterLabels: () => Promise.resolve(labels) };
+    const data = { ...SAMPLES['backup.failed'], labels, requesters: ['ci'] };
+    const emitted = await emitOnce(service, 'backup.failed', data);
+    expect(emitted!.event.data).toEqual({ ...data, labels: undefined, clusterLabels: labels });
+  });
+
   it('fails with a retryable error while Redis is unavailable', async () => {
     const unreachableRedis = connectRedis({ url: 'redis://127.0.0.1:1', failFast: true });
     await expect(emitEvent(unreachableRedis, 'store.reachable', { store: 'main' })).rejects.toMatchObject({

@@ -1,16 +1,19 @@
 import { DAY_MS } from '@etcd-kloset/timing';
 import { type BackupResult } from '../backup/backup-job.ts';
+import { type BackupOrigin } from '../backup/backup-origin.ts';
 import { JobsError } from '../errors.ts';
 import { type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { orRedisError } from '../redis/redis-errors.ts';
 import {
   type EventOptions,
+  fitEvent,
   IDENTIFIED_TYPES,
   makeEvent,
   MAX_EVENT_BYTES,
   listCommittedEventIds,
 } from './cloud-event.ts';
+import { withClusterLabels } from './cluster-labels.ts';
 import { type CloudEvent, type EventData, type EventType } from './event-types.ts';
 
 /**
@@ -46,7 +49,7 @@ export async function emitEvent<Type extends EventType>(
   data: EventData<Type>,
   options: EmitOptions = {},
 ): Promise<StreamedEvent<Type>> {
-  const event = makeEvent(type, data, { source: redis.source, ...options });
+  const event = await completeEvent(redis, makeEvent(type, data, { source: redis.source, ...options }));
   const id = await orRedisError(
     redis.client.xadd(
       keys.events(redis.prefix),
@@ -110,9 +113,12 @@ export async function emitOnce<Type extends EventType>(
  */
 export async function emitEventsOnce(
   redis: RedisHandle,
-  events: readonly CloudEvent[],
+  newEvents: readonly CloudEvent[],
   options: Pick<EmitOptions, 'keep'> = {},
 ): Promise<StreamedEvent[]> {
+  const events: CloudEvent[] = [];
+  for (const event of newEvents)
+    if (!(await contradictsCommit(redis, event))) events.push(await completeEvent(redis, event));
   const deduplicationKeys = events.map((event) => keys.emitted(redis.prefix, event.id));
   const addedEntryIds = (await orRedisError(
     redis.client.eval(
@@ -126,6 +132,29 @@ export async function emitEventsOnce(
     ),
   )) as string[];
   return events.flatMap((event, at) => (addedEntryIds[at] === '' ? [] : [{ id: addedEntryIds[at]!, event }]));
+}
+
+/**
+ * A backup has one final event. Its job can still fail after `backup.committed`, if its worker dies then and the job is
+ * cancelled before another worker completes it.
+ */
+async function contradictsCommit(
+  { client, prefix }: RedisHandle,
+  { type, data }: CloudEvent,
+): Promise<boolean> {
+  if (type !== 'backup.failed' || !('backup' in data)) return false;
+  const [committedId] = listCommittedEventIds(data.backup);
+  return (await orRedisError(client.exists(keys.emitted(prefix, committedId!)))) > 0;
+}
+
+/** Adds the labels of the event's cluster. */
+async function completeEvent<Event extends CloudEvent>(redis: RedisHandle, event: Event): Promise<Event> {
+  const { type, data } = event as CloudEvent;
+  if (!('cluster' in data) || data.clusterLabels !== undefined) return fitEvent(event);
+  // The API may report a failure long after it has read the definition.
+  const wasJustRead = 'backup' in data && type !== 'backup.failed';
+  const labels = await redis.findClusterLabels?.(data.cluster, { wasJustRead });
+  return fitEvent(withClusterLabels(event, () => labels));
 }
 
 /** Type and subject are separate fields of the entry, so that readers can filter without parsing the JSON. */
@@ -151,19 +180,16 @@ const MAX_WARNING_LENGTH = 500;
 export function outcomeEvents(
   backupId: string,
   result: BackupResult,
-  options: Pick<EmitOptions, 'traceparent' | 'source' | 'time'> = {},
+  options: Pick<EmitOptions, 'traceparent' | 'source' | 'time'> & { readonly origin?: BackupOrigin } = {},
 ): CloudEvent[] {
   const { cluster, store, snapshot, proof } = result;
+  const backupFields = { backup: backupId, cluster, store, ...options.origin };
   const warnings = result.warnings.slice(0, MAX_WARNINGS).map((text) => text.slice(0, MAX_WARNING_LENGTH));
   const reportedResult = { ...result, warnings };
-  const committedEvent = makeEvent(
-    'backup.committed',
-    { backup: backupId, cluster, store, result: reportedResult },
-    options,
-  );
+  const committedEvent = makeEvent('backup.committed', { ...backupFields, result: reportedResult }, options);
   if (proof === 'proven') return [committedEvent];
   const proofReason = result.proofReason ?? 'No reason was given.';
-  const proofEventData = { backup: backupId, cluster, store, snapshot, reason: proofReason };
+  const proofEventData = { ...backupFields, snapshot, reason: proofReason };
   return [committedEvent, makeEvent(`backup.${proof}`, proofEventData, options)];
 }
 

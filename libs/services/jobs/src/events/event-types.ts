@@ -9,18 +9,30 @@ import {
   afterDataLoss,
 } from '../backup/backup-job.ts';
 
-const backupFields = { backup: uuid, cluster: clusterName, store: storeName };
+const labels = z.record(z.string(), z.string());
+const clusterLabels = labels.optional().meta({ description: 'The labels of the cluster.' });
+const clusterFields = { cluster: clusterName, clusterLabels };
+/** These fields are optional, because the events of older services lack them. */
+const backupOriginFields = {
+  labels: labels.optional().meta({ description: 'The labels of all requests for the backup.' }),
+  trigger: z.enum(TRIGGERS).optional(),
+  requesters: z
+    .array(z.string())
+    .optional()
+    .meta({ description: 'The names of all requesters, including those of joined requests.' }),
+};
+const backupFields = { backup: uuid, ...clusterFields, store: storeName, ...backupOriginFields };
 /** `store` is the replication target and `from` is the source. */
-const copyFields = { cluster: clusterName, store: storeName, from: storeName, snapshot: z.string() };
+const copyFields = { ...clusterFields, store: storeName, from: storeName, snapshot: z.string() };
 const drillFields = {
-  cluster: clusterName,
+  ...clusterFields,
   store: storeName,
   snapshot: z.string(),
   /** Set when the drill restored a requested point in time instead of the latest snapshot. */
   revision: z.number().optional(),
 };
 const thawFields = {
-  cluster: clusterName,
+  ...clusterFields,
   store: storeName,
   snapshot: z.string(),
   /** When the retrieval was requested (RFC 3339). */
@@ -34,7 +46,7 @@ const failure = z.object({
 });
 
 const clusterChange = z.object({
-  cluster: clusterName,
+  ...clusterFields,
   store: storeName,
   /** The name of the API key or of the person who signed in, or `the configuration file`. */
   requestedBy: z.string().optional(),
@@ -48,6 +60,7 @@ const incident = z.object({
   severity: z.enum(['critical', 'error', 'warning', 'info']),
   store: z.string().optional(),
   clusters: z.array(z.string()),
+  clusterLabels: labels.optional().meta({ description: 'The labels that all of `clusters` have in common.' }),
   since: z.string(),
   cause: z.string(),
   /** The titles of the problems that this one has caused. */
@@ -131,18 +144,18 @@ export const eventSchemas = {
   /** A request was rejected, for example because the cluster is unknown. */
   'request.refused': z.object({
     request: uuid,
-    cluster: clusterName,
+    ...clusterFields,
     error: failure,
     /** The id of the request's job in the `requests` queue. */
     job: z.string().optional(),
   }),
-  'cluster.unreachable': z.object({ cluster: clusterName, store: storeName, error: failure }),
+  'cluster.unreachable': z.object({ ...clusterFields, store: storeName, error: failure }),
   'cluster.registered': clusterChange,
   'cluster.changed': clusterChange,
   'cluster.removed': clusterChange,
   /** An expected verified backup has not arrived. The cluster will miss its RPO at `missedAt` (RFC 3339). */
   'cluster.due': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     ageMs: z.number().optional(),
     objectiveMs: z.number(),
@@ -150,14 +163,14 @@ export const eventSchemas = {
   }),
   /** The cluster has no verified backup within its RPO. */
   'cluster.overdue': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     ageMs: z.number().optional(),
     objectiveMs: z.number(),
   }),
   /** The cluster has a verified backup within its RPO again, after `cluster.due` or `cluster.overdue`. */
   'cluster.recovered': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     ageMs: z.number().optional(),
     objectiveMs: z.number(),
@@ -169,7 +182,7 @@ export const eventSchemas = {
    * is taken as a result. Changes that the snapshot does not contain are lost.
    */
   'cluster.gap': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     after: z.number(),
     reason: z.string(),
@@ -178,27 +191,27 @@ export const eventSchemas = {
    * A namespace was deleted, or an unusually large share of the cluster's keys was deleted within minutes. The counts
    * are those at the time of detection.
    */
-  'cluster.mass-deletion': massDeletionSchema.extend({ cluster: clusterName, store: storeName }),
+  'cluster.mass-deletion': massDeletionSchema.extend({ ...clusterFields, store: storeName }),
   /**
    * Continuous backup is lagging. `until` (RFC 3339) is the time up to which changes are stored, and is
    * absent if none are.
    */
   'cluster.behind': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     behindMs: z.number(),
     until: z.string().optional(),
   }),
   /** Continuous backup has caught up: all changes up to `until` are stored. */
-  'cluster.caught-up': z.object({ cluster: clusterName, store: storeName, until: z.string() }),
+  'cluster.caught-up': z.object({ ...clusterFields, store: storeName, until: z.string() }),
   'schedule.missed': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     due: z.string(),
     reason: z.string(),
   }),
   'snapshot.found': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     snapshot: z.string(),
     proof: z.enum(['proven', 'mismatch', 'unproven']),
@@ -215,7 +228,7 @@ export const eventSchemas = {
    * 1,000.
    */
   'snapshots.forgotten': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     count: z.number(),
     snapshots: z.array(z.string()),
@@ -224,8 +237,8 @@ export const eventSchemas = {
    * Retention is paused for the cluster until an operator has reviewed and accepted its snapshots. `error`
    * has the reason.
    */
-  'retention.stopped': z.object({ cluster: clusterName, store: storeName, error: failure }),
-  'retention.resumed': z.object({ cluster: clusterName, store: storeName }),
+  'retention.stopped': z.object({ ...clusterFields, store: storeName, error: failure }),
+  'retention.resumed': z.object({ ...clusterFields, store: storeName }),
   /** A test restore succeeded: an etcd started on the restored snapshot and served the expected data. */
   'drill.passed': z.object({
     ...drillFields,
@@ -261,7 +274,7 @@ export const eventSchemas = {
    * key lists are split over several events.
    */
   'values.read': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     snapshot: z.string(),
     /** The name of the API key, or of the person who signed in. */
@@ -273,7 +286,7 @@ export const eventSchemas = {
   }),
   /** An audit event: the API issued a ticket for downloading a restore point, for example to the Jobs of a RestoreRun. */
   'ticket.issued': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     snapshot: z.string(),
     revision: z.number().optional(),
@@ -287,7 +300,7 @@ export const eventSchemas = {
   }),
   /** An audit event: the API began to send a snapshot as a database file. */
   'snapshot.downloaded': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     snapshot: z.string(),
     revision: z.number().optional(),
@@ -295,7 +308,7 @@ export const eventSchemas = {
   }),
   /** An audit event: the cluster's journal shows that a restore or a recovery began, for example on the command line. */
   'restore.started': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     snapshot: z.string().optional(),
     revision: z.number().optional(),
@@ -329,7 +342,7 @@ export const eventSchemas = {
    * them.
    */
   'store.damaged': z.object({
-    cluster: clusterName,
+    ...clusterFields,
     store: storeName,
     problems: z.number(),
     snapshots: z.number(),

@@ -42,6 +42,14 @@ export interface RedisHandle {
   readonly prefix: string;
   readonly failFast: boolean;
   readonly source?: string | undefined;
+  /**
+   * The services set this, to give each event that they emit the labels of its cluster. It resolves to undefined if they are
+   * unknown. With `wasJustRead`, the process has read the cluster's definition for the work that the event reports.
+   */
+  readonly findClusterLabels?: (
+    cluster: string,
+    options: { readonly wasJustRead: boolean },
+  ) => Promise<Readonly<Record<string, string>> | undefined>;
   /** The URL without user name and password, for logs. */
   readonly address: string;
   /** Opens a separate connection that waits while Redis is unavailable. The caller must `disconnect` it. */

@@ -9,6 +9,7 @@ import {
   storeName,
   uuid,
 } from '../backup/backup-job.ts';
+import { getBackupOrigin } from '../backup/backup-origin.ts';
 import { JobsError } from '../errors.ts';
 import { type EventOptions, makeEvent } from '../events/cloud-event.ts';
 import { outcomeEvents } from '../events/emit-event.ts';
@@ -138,12 +139,16 @@ export async function backupOutcome(
   options: Pick<EventOptions, 'source' | 'time'> = { source: redis.source },
 ): Promise<BackupOutcome> {
   const { backup, store, cluster } = job.data as BackupJob;
+  const origin = getBackupOrigin(job.data as BackupJob);
   if (state === 'failed') {
     const error = (await readJobFailure(redis, job)) ?? NO_REASON;
-    return { error, events: [makeEvent('backup.failed', { backup, store, cluster, error }, options)] };
+    return {
+      error,
+      events: [makeEvent('backup.failed', { backup, store, cluster, ...origin, error }, options)],
+    };
   }
   const { data: result } = backupResultSchema.safeParse(job.returnvalue);
-  if (result !== undefined) return { result, events: outcomeEvents(backup, result, options) };
+  if (result !== undefined) return { result, events: outcomeEvents(backup, result, { ...options, origin }) };
   throw new JobsError('job.invalid', `The job of backup ${backup} has an invalid result.`);
 }
 

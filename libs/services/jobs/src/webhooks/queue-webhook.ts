@@ -1,4 +1,5 @@
 import { JobsError } from '../errors.ts';
+import { fitEvent } from '../events/cloud-event.ts';
 import { type CloudEvent, type EventType } from '../events/event-types.ts';
 import { type JobQueue } from '../queues/open-queue.ts';
 import { type WEBHOOKS_QUEUE } from '../queues/queue-names.ts';
@@ -28,7 +29,9 @@ export async function queueWebhook(
   resolves?: WebhookJob['resolves'],
 ): Promise<void> {
   const jobId = webhookJobId(webhook, event.id);
-  await orRedisError(queue.add('deliver', { version: 1, webhook, event, resolves }, { jobId }));
+  await orRedisError(
+    queue.add('deliver', { version: 1, webhook, event: fitEvent(event), resolves }, { jobId }),
+  );
 }
 
 /**

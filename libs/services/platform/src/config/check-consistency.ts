@@ -7,10 +7,11 @@ import { toRetentionRules } from '@etcd-kloset/kloset/policy-settings';
 import { findNameConflicts } from './schema/policy-settings-schema.ts';
 import { findMissingEndpointsMessage, NEEDS_PROOF } from './cluster-definition.ts';
 import { isInsideFolder } from './file-paths.ts';
+import { bracedPrefix } from '@etcd-kloset/jobs/internal';
 import { type Finding } from './problems/validation-messages.ts';
 import { type FileConfiguration } from './schema/file-schema.ts';
 import { type RetentionInFile } from './schema/retention-schema.ts';
-import { findWebhookMistakes, getWebhookFilesBySetting } from './schema/webhooks-schema.ts';
+import { DEFAULT_QUEUE, findWebhookMistakes, getWebhookFilesBySetting } from './schema/webhooks-schema.ts';
 import { listRoles } from './principal.ts';
 
 /** The sections that passed their own schema validation. */
@@ -377,10 +378,27 @@ function checkDuplicateNames({ api, webhooks = [] }: ValidSections): Finding[] {
   ];
 }
 
-function checkWebhooks({ webhooks = [] }: ValidSections): Finding[] {
-  return webhooks.flatMap((webhook, index) =>
-    findWebhookMistakes(webhook).map(([key, message]) => ({ path: ['webhooks', index, key], message })),
+function checkWebhooks({ webhooks = [], redis }: ValidSections): Finding[] {
+  const queuePlaces = webhooks.map(({ name, format, url, urlFile, queue = DEFAULT_QUEUE }, index) =>
+    JSON.stringify(format === 'bullmq' ? [url ?? urlFile, queue.prefix, queue.name ?? name] : index),
   );
+  return [
+    ...webhooks.flatMap((webhook, index) =>
+      findWebhookMistakes(webhook).map(([key, message]) => ({ path: ['webhooks', index, key], message })),
+    ),
+    ...findDuplicateIndexes(queuePlaces).map((index) => ({
+      path: ['webhooks', index, 'queue'],
+      message: 'is also the queue of another webhook, whose events its consumers would see.',
+    })),
+    ...webhooks.flatMap(({ queue }, index) =>
+      redis !== undefined && queue?.prefix.startsWith(bracedPrefix(redis.prefix)) === true
+        ? {
+            path: ['webhooks', index, 'queue', 'prefix'],
+            message: 'is the prefix of the services’ own keys.',
+          }
+        : [],
+    ),
+  ];
 }
 
 /**

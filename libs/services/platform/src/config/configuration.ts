@@ -1,3 +1,4 @@
+import { describeRedis } from '@etcd-kloset/jobs/internal';
 import { type DestinationKind } from '@etcd-kloset/jobs/internal';
 import { type RetentionRules, type MassDeletionPolicy } from '@etcd-kloset/kloset';
 import { redactUrl } from '@etcd-kloset/storage';
@@ -119,6 +120,7 @@ export function redactConfigurationForLog(config: Configuration): Record<string,
 
 /** Reduces a webhook URL to its scheme, host and port. */
 export function redactWebhookUrl(url: string): string {
+  if (/^redis/i.test(url)) return describeRedis(url);
   const { protocol, host } = new URL(url);
   return `${protocol}//${host}`;
 }

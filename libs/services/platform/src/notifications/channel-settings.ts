@@ -1,22 +1,45 @@
 import { validateHeaderName, validateHeaderValue } from 'node:http';
 import { isKlosetError, normalizePem } from '@etcd-kloset/errors';
+import { type CloudEvent, deliverToQueue, type EventQueue } from '@etcd-kloset/jobs/internal';
 import { hasLabels, type Labels } from '../auth/authorize.ts';
 import { type Configuration, type WebhookConfig } from '../config/configuration.ts';
-import { findWebhookUrlProblem } from '../config/schema/webhooks-schema.ts';
+import { buildRedisConnectionOptions } from '../config/redis-connection.ts';
+import { DEFAULT_QUEUE, findWebhookUrlProblem } from '../config/schema/webhooks-schema.ts';
 import { readSecretSync } from '../config/source/variables.ts';
 import { PlatformError } from '../errors.ts';
 
-type Installation = Pick<Configuration, 'api' | 'events' | 'webhooks'>;
+type Installation = Pick<Configuration, 'api' | 'events' | 'redis' | 'webhooks'>;
 
 /** The webhooks of a configuration, as `@etcd-kloset/notify` takes them. */
-export function listChannelSettings({ api, events: eventsConfig, webhooks }: Installation) {
+export function listChannelSettings({ api, events: eventsConfig, redis, webhooks }: Installation) {
   return webhooks.map((webhook) => ({
     ...webhook,
-    selects: webhook.clusters && ((labels: Labels) => hasLabels(labels, webhook.clusters)),
+    selects: createClusterSelector(webhook),
     source: eventsConfig.source,
     publicUrl: api.publicUrl,
     readSecrets: () => readWebhookSecrets(webhook),
+    addToQueue: (event: CloudEvent) => deliverToQueue(locateEventQueue(webhook, redis), event),
   }));
+}
+
+/** Returns whether a webhook covers a cluster, or undefined if the webhook covers everything. */
+export function createClusterSelector({
+  clusters,
+  clusterNames,
+}: WebhookConfig): ((labels: Labels, name: string) => boolean) | undefined {
+  if ((clusters ?? clusterNames) === undefined) return undefined;
+  return (labels, name) => hasLabels(labels, clusters) && (clusterNames?.includes(name) ?? true);
+}
+
+/** The queue of a webhook of the format `bullmq`. @throws PlatformError `secret.unreadable` */
+export function locateEventQueue(webhook: WebhookConfig, servicesRedis: Configuration['redis']): EventQueue {
+  const { name = webhook.name, prefix, maxJobs } = webhook.queue ?? DEFAULT_QUEUE;
+  const { url, ca } = readWebhookSecrets(webhook);
+  const redis =
+    url === ''
+      ? buildRedisConnectionOptions(servicesRedis)
+      : { url, ...(ca !== undefined && { tls: { ca } }) };
+  return { webhook: webhook.name, redis, name, prefix, maxJobs, timeoutMs: webhook.timeout };
 }
 
 /** @throws PlatformError `webhook.unknown` */
@@ -31,6 +54,7 @@ export function requireChannelSettings(config: Installation, name: string) {
 
 /** The contents of the files that a webhook names. */
 interface WebhookSecrets {
+  /** Empty for a queue in the Redis of the services. */
   readonly url: string;
   readonly signingSecrets: readonly string[];
   readonly headers: Readonly<Record<string, string>>;
@@ -61,8 +85,11 @@ export function readWebhookSecrets(webhook: WebhookConfig): WebhookSecrets {
   const readLines = (file: string | undefined): string[] =>
     (readOptionalSecret(file)?.split('\n') ?? []).map((line) => line.trim()).filter((line) => line !== '');
 
-  const url = readOptionalSecret(webhook.urlFile)?.trim() ?? webhook.url ?? PAGERDUTY_URL;
-  const urlProblemText = findWebhookUrlProblem(url, webhook.format);
+  const url =
+    readOptionalSecret(webhook.urlFile)?.trim() ??
+    webhook.url ??
+    (webhook.format === 'bullmq' ? '' : PAGERDUTY_URL);
+  const urlProblemText = url === '' ? undefined : findWebhookUrlProblem(url, webhook.format);
   if (urlProblemText !== undefined)
     throw invalidFileError(
       webhook.urlFile!,

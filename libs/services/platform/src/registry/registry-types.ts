@@ -101,6 +101,11 @@ export interface ClusterRegistry {
    * a problem.
    */
   rebuildCache(): Promise<RegistryProblem[]>;
+  /**
+   * The labels of a cluster, also of a removed one, for its events. It needs no store key and reads no store, so it must not
+   * decide who may see the cluster. With `wasJustRead`, a definition that this process knows is not read from Redis again.
+   */
+  findLabelsForDisplay(name: string, options: { readonly wasJustRead: boolean }): Promise<Labels>;
   /** Whether this process has learned all definitions of a store, from the store or from Redis. */
   hasLoadedDefinitions(store: string): boolean;
   /** The problems with stored definitions, as of the last rebuild. */

@@ -238,6 +238,22 @@ class Registry implements ClusterRegistry {
       : undefined;
   }
 
+  async findLabelsForDisplay(
+    name: string,
+    { wasJustRead }: { readonly wasJustRead: boolean },
+  ): Promise<Labels> {
+    const configuredCluster = this.#findClusterInConfigFile(name);
+    if (configuredCluster !== undefined) return configuredCluster.labels;
+    if (!wasJustRead || this.#knownDefinitions.findByName(name).length === 0)
+      await this.#refreshFromRedis(
+        () => this.#cache.find(name, this.#stores.names),
+        () => [],
+      );
+    const [entry] = this.#knownDefinitions.findByName(name);
+    const cluster = entry && (await this.#openedDefinitions.parseForDisplay(entry));
+    return cluster?.labels ?? this.getRemovedClusterLabels(name) ?? {};
+  }
+
   async rebuildCache(): Promise<RegistryProblem[]> {
     await this.#syncStores(this.#stores.names);
     for (const entry of this.#knownDefinitions.listLiveDefinitions())

@@ -17,7 +17,7 @@ import { readWebhookSecrets } from '../notifications/channel-settings.ts';
 import { resolveConnection } from '../registry/resolve-connection.ts';
 import { createStorePool, type StorePool } from '../stores/store-pool.ts';
 import { readDefinitionKeys } from './read-definition-keys.ts';
-import { buildRedisTlsOptions } from './create-boot.ts';
+import { buildRedisConnectionOptions } from '../config/redis-connection.ts';
 
 export { buildConfigurationFromObject, loadConfiguration } from '../config/load-configuration.ts';
 export { findLookAlikeNames } from '../config/cluster-definition.ts';
@@ -126,12 +126,10 @@ function noAnswerError(ms: number): KlosetError {
 }
 
 async function checkRedis({ redis: redisConfig }: Configuration): Promise<void> {
-  const { url, prefix, allowNoPersistence } = redisConfig;
+  const { allowNoPersistence } = redisConfig;
   let firstError: Error | undefined;
   const redis = connectRedis({
-    url,
-    prefix,
-    ...buildRedisTlsOptions(redisConfig),
+    ...buildRedisConnectionOptions(redisConfig),
     failFast: true,
     onError: (error) => (firstError ??= error),
   });

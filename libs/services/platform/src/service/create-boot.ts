@@ -1,6 +1,5 @@
-import { connectRedis, type ConnectRedisOptions, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { connectRedis, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { isStorageError, type StorageErrorCode } from '@etcd-kloset/storage';
-import { normalizePem } from '@etcd-kloset/errors';
 import { type Configuration, redactConfigurationForLog } from '../config/configuration.ts';
 import { LiveConfiguration } from '../config/live-configuration.ts';
 import { createHealthRegistry } from '../health/health-registry.ts';
@@ -13,7 +12,7 @@ import { runsApi, readDefinitionKeys } from './read-definition-keys.ts';
 import { registerReadinessChecks } from './readiness-checks.ts';
 import { errorCode } from '../telemetry/spans.ts';
 import { type Metrics } from '../telemetry/metrics.ts';
-import { readSecretSync } from '../config/source/variables.ts';
+import { buildRedisConnectionOptions } from '../config/redis-connection.ts';
 import { createClusterRegistry } from '../registry/registry.ts';
 
 interface CreateBootOptions {
@@ -45,20 +44,16 @@ export async function createServiceInfrastructure({
   const telemetry = await startTelemetry(service, env, log);
   const { metrics } = telemetry;
   const openRedis = (failFast: boolean): RedisHandle => {
-    const { url, urlFile, prefix } = config.redis;
-    const readUrl = urlFile === undefined ? undefined : () => readSecretSync(urlFile, 'redis.urlFile');
-    const { source: eventSource } = config.events;
     const connectionOptions = {
-      url,
-      readUrl,
-      prefix,
-      source: eventSource,
+      ...buildRedisConnectionOptions(config.redis),
+      source: config.events.source,
       name: service,
-      ...buildRedisTlsOptions(config.redis),
     };
-    return connectRedisWithLogging(log, (onError) =>
-      connectRedis({ ...connectionOptions, failFast, onError }),
-    );
+    return {
+      ...connectRedisWithLogging(log, (onError) => connectRedis({ ...connectionOptions, failFast, onError })),
+      findClusterLabels: (cluster, lookupOptions) =>
+        clusterRegistry.findLabelsForDisplay(cluster, lookupOptions),
+    };
   };
   const redis = openRedis(false);
   let failFastRedis = runsApi(service) ? openRedis(true) : undefined;
@@ -68,7 +63,7 @@ export async function createServiceInfrastructure({
     cache: toCacheOptions(config.limits),
     ...createStoreMonitoringCallbacks(metrics, log, new FullStores(redis)),
   });
-  const clusterRegistry = createClusterRegistry({
+  const clusterRegistry: Boot['registry'] = createClusterRegistry({
     config,
     redis: failFastRedis ?? redis,
     stores,
@@ -104,23 +99,6 @@ export async function createServiceInfrastructure({
 
 function toCacheOptions({ cacheFolder, cacheBytes }: Configuration['limits']): StorePoolOptions['cache'] {
   return cacheFolder === undefined ? undefined : { folder: cacheFolder, maxBytes: cacheBytes };
-}
-
-/** The TLS files are read for each connection, so that renewed certificates take effect. */
-export function buildRedisTlsOptions({ tls }: Configuration['redis']): Pick<ConnectRedisOptions, 'tls'> {
-  if (tls === undefined) return {};
-  const { serverName, insecureSkipVerify } = tls;
-  const readPem = (key: 'caFile' | 'certFile' | 'keyFile'): string | undefined =>
-    tls[key] === undefined ? undefined : normalizePem(readSecretSync(tls[key], `redis.tls.${key}`));
-  return {
-    tls: () => ({
-      ca: readPem('caFile'),
-      cert: readPem('certFile'),
-      key: readPem('keyFile'),
-      ...(serverName === undefined ? {} : { servername: serverName }),
-      rejectUnauthorized: !insecureSkipVerify,
-    }),
-  };
 }
 
 /** Reconnection is attempted several times a second, so its errors are logged at this interval. */

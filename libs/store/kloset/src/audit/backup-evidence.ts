@@ -24,6 +24,8 @@ const snapshotSchema = z.object({
   /** A parent of which there is no evidence shows that snapshots were removed without a trace. */
   parent: z.string().optional(),
   countsTowardsRpo: z.boolean(),
+  /** The names of those who asked the services for the backup. */
+  requesters: z.array(z.string()).optional(),
 });
 
 const testRestoreSchema = z.object({
@@ -159,6 +161,8 @@ function listSnapshotFacts(
     // A host whose clock is ahead must not cover a later period.
     time: new Date(Math.min(Date.parse(summary.time), +arrivals.get(id)!)).toISOString(),
     parent: summary.parent,
+    ...(summary.request !== undefined &&
+      summary.request.requesters.length > 0 && { requesters: summary.request.requesters }),
     countsTowardsRpo:
       (summary.proof === 'proven' || isIntactDecodedImport(summary)) &&
       !incomplete.has(id) &&

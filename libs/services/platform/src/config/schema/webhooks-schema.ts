@@ -1,10 +1,26 @@
-import { eventSchemas, type EventType } from '@etcd-kloset/jobs/internal';
+import { isKlosetError } from '@etcd-kloset/errors';
+import { describeRedis, eventSchemas, type EventType } from '@etcd-kloset/jobs/internal';
 import * as z from 'zod';
-import { labelsSchema } from '../definition-schema.ts';
+import { labelsSchema, nameSchema } from '../definition-schema.ts';
 import { entryNameSchema, findUrlProblem } from './api-schema.ts';
-import { choiceSchema, durationSchema, filePathSchema, textSchema, booleanSchema } from './scalars.ts';
+import {
+  choiceSchema,
+  durationSchema,
+  filePathSchema,
+  integerSchema,
+  textSchema,
+  booleanSchema,
+} from './scalars.ts';
 
-export const WEBHOOK_FORMATS = ['cloudevents', 'slack', 'teams', 'pagerduty', 'email', 'heartbeat'] as const;
+export const WEBHOOK_FORMATS = [
+  'cloudevents',
+  'bullmq',
+  'slack',
+  'teams',
+  'pagerduty',
+  'email',
+  'heartbeat',
+] as const;
 type Format = (typeof WEBHOOK_FORMATS)[number];
 
 const EVENT_TYPES = Object.keys(eventSchemas) as EventType[];
@@ -27,6 +43,24 @@ const email = z.strictObject({
     .meta({ description: 'Refuse to send to an `smtp://` server that does not offer STARTTLS.' }),
 });
 
+const queue = z.strictObject({
+  name: textSchema({
+    pattern: /^[^:\s]{1,200}$/,
+    patternMessage: 'is not a queue name: it has a colon or a space',
+  })
+    .optional()
+    .meta({ description: 'The name of the BullMQ queue. Default: the name of the webhook.' }),
+  prefix: textSchema({ maxLength: 200 })
+    .prefault('bull')
+    .meta({ description: 'The `prefix` option of its consumers.' }),
+  maxJobs: integerSchema(1, 1_000_000)
+    .prefault(10_000)
+    .meta({ description: 'With this many waiting jobs, further events become dead letters.' }),
+});
+
+/** The settings of a webhook of the format `bullmq` that has no `queue` section. */
+export const DEFAULT_QUEUE = queue.parse({});
+
 const webhook = z.strictObject({
   name: entryNameSchema().meta({ description: 'Names the webhook in logs, metrics and the API.' }),
   format: choiceSchema(WEBHOOK_FORMATS)
@@ -34,7 +68,7 @@ const webhook = z.strictObject({
     .meta({ description: 'What the receiver expects.' }),
   url: textSchema().optional().meta({
     description:
-      'Where to send: `https://…`, or `smtp://HOST:587` or `smtps://HOST:465` for `email`. Default for `pagerduty`: its US endpoint.',
+      'Where to send: `https://…`, or `smtp://HOST:587` or `smtps://HOST:465` for `email`, or a Redis URL for `bullmq`. Default for `pagerduty`: its US endpoint. Default for `bullmq`: the Redis of the services.',
   }),
   urlFile: filePathSchema().optional().meta({ description: 'Instead of `url`, for a URL that is a secret.' }),
   secretFile: filePathSchema().optional().meta({
@@ -51,19 +85,25 @@ const webhook = z.strictObject({
     .optional()
     .meta({ description: 'The CAs to trust instead of the system’s, in PEM form.' }),
   email: email.optional(),
+  queue: queue.optional(),
   every: durationSchema('15s', '1d')
     .optional()
     .meta({ description: 'How often a `heartbeat` is sent. Default: `1m`.' }),
   events: z.array(choiceSchema(EVENT_TYPES)).min(1).optional().meta({
     description:
-      'The event types to send. Default for `cloudevents`: all but `backup.progress` and `values.read`. Default for the other formats: problems and their resolutions.',
+      'The event types to send. Default for `cloudevents` and `bullmq`: all but `backup.progress` and `values.read`. Default for the other formats: problems and their resolutions.',
   }),
   clusters: labelsSchema
     .optional()
     .meta({ description: 'Only events of clusters with all of these labels.' }),
+  clusterNames: z
+    .array(nameSchema)
+    .min(1)
+    .optional()
+    .meta({ description: 'Only events of clusters with one of these names.' }),
   allowPrivate: booleanSchema()
     .prefault(false)
-    .meta({ description: 'Allows private and loopback addresses.' }),
+    .meta({ description: 'Allows private and loopback addresses. The format `bullmq` always does.' }),
   timeout: durationSchema('1s', '1m').prefault('10s').meta({ description: 'The timeout for a response.' }),
 });
 type Webhook = z.output<typeof webhook>;
@@ -79,6 +119,7 @@ const KEYS_OF_FORMATS = [
   ['routingKeyFile', 'pagerduty', true],
   ['email', 'email', true],
   ['every', 'heartbeat', false],
+  ['queue', 'bullmq', false],
 ] as const;
 
 /**
@@ -98,18 +139,23 @@ export function findWebhookMistakes(webhook: Webhook): [key: string, message: st
   if (urlProblemText !== undefined) mistakes.push(['url', `${urlProblemText}.`]);
   if (url !== undefined && urlFile !== undefined)
     mistakes.push(['urlFile', 'conflicts with url: give only one of them.']);
-  if ((url ?? urlFile) === undefined && format !== 'pagerduty')
+  if ((url ?? urlFile) === undefined && format !== 'pagerduty' && format !== 'bullmq')
     mistakes.push(['url', 'is missing: give url or urlFile.']);
   if (format === 'heartbeat' && webhook.events !== undefined)
     mistakes.push(['events', 'has no effect on a heartbeat.']);
   if (format === 'email' && webhook.headersFile !== undefined)
     mistakes.push(['headersFile', 'has no effect on an e-mail.']);
+  if (format === 'bullmq' && webhook.headersFile !== undefined)
+    mistakes.push(['headersFile', 'has no effect on a queue.']);
+  if (format === 'bullmq' && webhook.caFile !== undefined && (url ?? urlFile) === undefined)
+    mistakes.push(['caFile', 'needs url or urlFile: the Redis of the services has redis.tls.']);
   if ((webhook.email?.user === undefined) !== (webhook.email?.passwordFile === undefined))
     mistakes.push(['email', 'has one of user and passwordFile: give both.']);
   return mistakes;
 }
 
 export function findWebhookUrlProblem(url: string, format: Format): string | undefined {
+  if (format === 'bullmq') return findRedisUrlProblem(url);
   if (format !== 'email') return findUrlProblem(url);
   const parsedUrl = URL.parse(url);
   if (parsedUrl === null || !['smtp:', 'smtps:'].includes(parsedUrl.protocol) || parsedUrl.hostname === '')
@@ -117,6 +163,16 @@ export function findWebhookUrlProblem(url: string, format: Format): string | und
   return parsedUrl.username === '' && parsedUrl.password === ''
     ? undefined
     : 'has a user or a password in it: use email.user and email.passwordFile';
+}
+
+function findRedisUrlProblem(url: string): string | undefined {
+  try {
+    describeRedis(url);
+    return undefined;
+  } catch (error) {
+    if (!isKlosetError(error)) throw error;
+    return 'is not a Redis URL, such as redis://HOST:6379';
+  }
 }
 
 /** The paths of a webhook's secret files, keyed by the name of the setting. */
