@@ -169,7 +169,7 @@ clusters:
   weak: ${cluster(READER.name, 'READER_PASSWORD')}
   secretless: ${cluster(ROOT.name, 'NOT_SET')}
 webhooks:
-  - { name: pager, url: 'https://pager.invalid/', secretFile: pager }
+  - { name: pager, url: 'https://127.0.0.1:1/', allowPrivate: true, secretFile: pager }
   - { name: other, url: 'https://pager.invalid/other', secretFile: missing }
 `,
     );
@@ -200,6 +200,51 @@ webhooks:
     expect(refused.stdout).toMatch(/^FAILED {2}redis: /m);
     expect(refused.stdout).toMatch(/^ok {6}store main$/m);
     expect(refused.stdout).not.toContain('mistyped');
+  });
+
+  it('fails for each mistake on which the running services would fail', async () => {
+    await writeFile(at('short'), 'too short\n');
+    await runCli(['init', at('foreign'), '--generate-identity', at('foreign-identity')]);
+    const etcdSettings = `endpoints: ['${etcd.endpoints[0]!}'], auth: { user: ${ROOT.name}, passwordEnv: ROOT_PASSWORD }`;
+    await writeFile(
+      at('mistakes.yaml'),
+      `definitions: { credentialsKeyFile: short }
+limits: { spoolFolder: short/spool }
+stores:
+  main: { url: store, writerKeyFile: writer, replicateTo: [foreign] }
+  foreign: { url: foreign }
+clusters:
+  keyless: { store: foreign, ${etcdSettings} }
+  attaching: { store: main, attach: [missing.pem], ${etcdSettings} }
+  self-backed: { store: main }
+webhooks:
+  - { name: private, format: slack, url: 'http://127.0.0.1:1/' }
+  - { name: by-name, format: slack, url: 'http://localhost:1/' }
+  - { name: queue, format: bullmq }
+  - { name: locked-queue, format: bullmq, url: '${redis.url.replace('of-redis', 'mistyped')}' }
+`,
+    );
+    const environment = { REDIS_URL: redis.url, ROOT_PASSWORD: ROOT.password };
+    const { stdout } = await runCli(
+      ['services', 'check', at('mistakes.yaml'), '--connect', '--json'],
+      environment,
+    );
+    const { reached } = JSON.parse(stdout) as Document;
+    expect(reached.map(({ kind, name, error }) => [kind, name, error?.code ?? 'ok'])).toEqual([
+      ['redis', null, 'ok'],
+      ['definitions', null, 'secret.unreadable'],
+      ['folder', at('short/spool'), 'spool.unwritable'],
+      ['store', 'main', 'store.other-keys'],
+      ['store', 'foreign', 'ok'],
+      ['webhook', 'private', 'http.forbidden-address'],
+      ['webhook', 'by-name', 'http.forbidden-address'],
+      ['webhook', 'queue', 'ok'],
+      ['webhook', 'locked-queue', 'webhook.unreachable'],
+      ['cluster', 'keyless', 'store.no-key'],
+      ['cluster', 'attaching', 'backup.bad-attachment'],
+      ['cluster', 'self-backed', 'ok'],
+    ]);
+    expect(stdout).not.toContain('mistyped');
   });
 
   it('reports a writer key that is limited to one cluster', async () => {

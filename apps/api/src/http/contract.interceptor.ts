@@ -1,3 +1,4 @@
+import { explainUnknownFields } from '@etcd-kloset/jobs/internal';
 import { type FileNames } from '@etcd-kloset/platform';
 import {
   type CallHandler,
@@ -55,7 +56,7 @@ async function readInput(route: Route, request: Request, limits: BodyLimits): Pr
     readRawPart: () => unknown,
   ): unknown => {
     if (schema === undefined) return undefined;
-    const parseResult = schema.safeParse(readRawPart());
+    const parseResult = schema.safeParse(readRawPart(), { error: explainUnknownFields });
     if (parseResult.success) return parseResult.data;
     issues.push(...toValidationIssues(where, parseResult.error));
     return undefined;
@@ -111,7 +112,7 @@ async function readValidatedBody(
       advice: 'Send a JSON body, with Content-Type: application/json.',
     });
   }
-  const parseResult = bodyDefinition.schema.safeParse(parsedBody.value);
+  const parseResult = bodyDefinition.schema.safeParse(parsedBody.value, { error: explainUnknownFields });
   if (parseResult.success) return parseResult.data;
   const issues = toValidationIssues('body', parseResult.error);
   throw new ApiError('http.bad-body', summarizeIssues('Invalid request body', issues), {

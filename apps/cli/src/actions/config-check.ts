@@ -1,4 +1,6 @@
 import path from 'node:path';
+import { probeForBackup, readAttachedFiles } from '@etcd-kloset/backup';
+import { type EtcdConnection } from '@etcd-kloset/etcd';
 import {
   findScheduleMissesRpoWarning,
   loadConfiguration,
@@ -50,9 +52,14 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
     const warning = findScheduleMissesRpoWarning(cluster);
     if (warning !== undefined) report.warn(`${cluster.name}: ${warning}`);
   }
+  const probeCluster = async (connection: EtcdConnection, attach: readonly string[]): Promise<void> => {
+    await readAttachedFiles({ attach }, { warn: report.warn });
+    const { obstacle } = await probeForBackup(() => Promise.resolve(connection), signal);
+    if (obstacle !== undefined) throw obstacle;
+  };
   const connectionTestResults =
     options.connect === true
-      ? await checkDependencies(config, { environment, onWarning: report.warn, signal })
+      ? await checkDependencies(config, { environment, onWarning: report.warn, probeCluster, signal })
       : [];
   const failedDependencies = connectionTestResults.filter(({ error }) => error !== undefined);
   const file = path.resolve(config.file);

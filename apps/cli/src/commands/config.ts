@@ -13,7 +13,7 @@ export const configCheck = defineCommand({
   about: 'validate the configuration of the services without starting them',
   details: `Reports each problem with its line number, and then exits with 1. Environment variables apply as
 they do for a service, so run it where they are set. With --connect, run it where the services run. It
-writes nothing and calls no webhook.`,
+writes one test object to each store, deletes that again, and calls no webhook.`,
   arguments: [
     {
       name: '[FILE]',

@@ -12,6 +12,7 @@ export {
 export { normalizePem } from './normalize-pem.ts';
 export { escapeForTerminal } from './escape-control-characters.ts';
 export { suggestClosestName } from './suggest-closest-name.ts';
+export { suggestFieldName } from './suggest-field-name.ts';
 export type { CommandOptions } from './commands/command-options.ts';
 export { formatShellCommand } from './commands/shell-command.ts';
 export { PROGRAM, suggestCommand } from './commands/suggest-command.ts';

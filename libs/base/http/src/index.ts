@@ -3,6 +3,12 @@
 export { HttpClient, readBody } from './http-client.ts';
 export { HttpError, type HttpErrorCode } from './http-error.ts';
 export { outboundFetch } from './outbound-fetch.ts';
-export { type PostedAnswer, type PostLimits, type PostOptions, postOnce } from './post-once.ts';
+export {
+  assertPostAllowed,
+  type PostedAnswer,
+  type PostLimits,
+  type PostOptions,
+  postOnce,
+} from './post-once.ts';
 export { isPublicAddress, type Resolve, resolveAllowedAddresses } from './public-address-lookup.ts';
 export { type CaFile, readTrustedCertificates } from './trusted-certificates.ts';

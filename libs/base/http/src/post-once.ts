@@ -7,6 +7,7 @@ import {
   assertPublicIfResolvable,
   createPublicAddressLookup,
   type Resolve,
+  resolveAllowedAddresses,
 } from './public-address-lookup.ts';
 
 export interface PostLimits {
@@ -57,10 +58,7 @@ const TEXT_LENGTH = 1000;
 export async function postOnce(url: URL, options: PostOptions): Promise<PostedAnswer> {
   const limits: Omit<PostLimits, 'answerMs'> & Partial<PostLimits> = { ...LIMITS, ...options.limits };
   const { body, headers, allowPrivate, resolve: resolveHostname, ca, environment = process.env } = options;
-  if (!allowPrivate) assertNotPrivateIpLiteral(url.hostname);
-  options.signal?.throwIfAborted();
-  if (!allowPrivate && findProxy(url, environment) !== undefined)
-    await assertPublicIfResolvable(url.hostname, limits.connectMs, resolveHostname);
+  await assertAllowedBeforeConnecting(url, options, limits.connectMs);
 
   const client = new HttpClient({
     environment,
@@ -90,6 +88,31 @@ export async function postOnce(url: URL, options: PostOptions): Promise<PostedAn
     clearTimeout(totalRequestTimer);
     client.close();
   }
+}
+
+type AddressOptions = Pick<PostOptions, 'allowPrivate' | 'resolve' | 'environment' | 'signal'>;
+
+/** Applies the address rules of {@link postOnce} without connecting. @throws HttpError, or Node's error for an unknown name */
+export async function assertPostAllowed(url: URL, options: AddressOptions): Promise<void> {
+  await assertAllowedBeforeConnecting(url, options, LIMITS.connectMs);
+  if (findProxy(url, options.environment ?? process.env) === undefined)
+    await resolveAllowedAddresses(
+      url.hostname.replace(/^\[(.*)\]$/s, '$1'),
+      options.allowPrivate,
+      options.resolve,
+    );
+}
+
+/** Checks the addresses that the socket's own lookup never sees: an IP literal, and a name that a proxy resolves. */
+async function assertAllowedBeforeConnecting(
+  url: URL,
+  { allowPrivate, resolve, environment = process.env, signal }: AddressOptions,
+  timeoutMs: number,
+): Promise<void> {
+  if (!allowPrivate) assertNotPrivateIpLiteral(url.hostname);
+  signal?.throwIfAborted();
+  if (!allowPrivate && findProxy(url, environment) !== undefined)
+    await assertPublicIfResolvable(url.hostname, timeoutMs, resolve);
 }
 
 async function readBodyExcerpt(response: IncomingMessage, maxBytes: number): Promise<string> {

@@ -35,3 +35,4 @@ export { recordMassDeletion } from './stores/last-runs.ts';
 export { getBackupOrigin } from './backup/backup-origin.ts';
 export { listEventClusters, withClusterLabels } from './events/cluster-labels.ts';
 export { deliverToQueue, type EventQueue, inspectQueue } from './webhooks/deliver-to-queue.ts';
+export { explainUnknownFields } from './explain-unknown-fields.ts';

@@ -2,6 +2,7 @@ import { type z } from 'zod';
 import { type BackupJob, backupJobSchema, type RequestJob, requestJobSchema } from './backup/backup-job.ts';
 import { type PutJob, putJobSchema, type SealJob, sealJobSchema } from './backup/chunk-job.ts';
 import { JobsError } from './errors.ts';
+import { explainUnknownFields } from './explain-unknown-fields.ts';
 import {
   type CopyJob,
   copyJobSchema,
@@ -68,7 +69,7 @@ export function checkJobData<Kind extends QueueKind>(kind: Kind, data: unknown):
       context: { bytes: sizeBytes },
     });
   }
-  const parseResult = SCHEMAS[kind].safeParse(data);
+  const parseResult = SCHEMAS[kind].safeParse(data, { error: explainUnknownFields });
   if (parseResult.success) return parseResult.data;
   const issueMessages = parseResult.error.issues.slice(0, 5).map(({ path, message }) => {
     return path.length === 0 ? message : `${path.join('.')}: ${message}`;

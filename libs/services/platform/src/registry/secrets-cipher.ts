@@ -93,7 +93,11 @@ export class SecretsCipher {
     };
     if (presentCredentialFields.length > 0) {
       const { epoch } = this.#ring;
-      const encryptionParams = this.#buildEncryptionParams(definition, epoch, this.#readExtraSecrets()[0]);
+      const encryptionParams = this.#buildEncryptionParams(
+        definition,
+        epoch,
+        readCredentialsKeyFile(this.#keyFile)[0],
+      );
       const credentialsCiphertextDigest = addToPayload(
         encryptEtcdCredentials(encryptionParams, Buffer.from(JSON.stringify(credentials))),
       );
@@ -115,7 +119,7 @@ export class SecretsCipher {
     if (credentialsMetadata === undefined) return {};
     const ciphertext = readVerifiedCiphertext(definition, payload, credentialsMetadata.sha256);
     // Credentials that were stored before the key file was configured have no extra secret.
-    for (const extraSecret of [...this.#readExtraSecrets(), undefined]) {
+    for (const extraSecret of [...readCredentialsKeyFile(this.#keyFile), undefined]) {
       try {
         const plaintext = decryptEtcdCredentials(
           this.#buildEncryptionParams(definition, credentialsMetadata.epoch, extraSecret),
@@ -156,22 +160,21 @@ export class SecretsCipher {
       extraSecret,
     };
   }
+}
 
-  /**
-   * Reads the credentials key file, which has one secret per line. The first secret is used to encrypt, and any of them
-   * can decrypt.
-   */
-  #readExtraSecrets(): string[] {
-    if (this.#keyFile === undefined) return [];
-    const secretLines =
-      readSecretSync(this.#keyFile, 'definitions.credentialsKeyFile').match(/\S.*\S|\S/g) ?? [];
-    if (secretLines.length > 0 && secretLines.every((line) => line.length >= 32)) return secretLines;
-    throw new PlatformError(
-      'secret.unreadable',
-      'Each line of definitions.credentialsKeyFile must be a secret of at least 32 characters.',
-      { advice: 'Create one with `openssl rand -base64 32`.' },
-    );
-  }
+/**
+ * Reads the credentials key file, which has one secret per line. The first secret is used to encrypt, and any of them
+ * can decrypt.
+ */
+export function readCredentialsKeyFile(keyFile: string | undefined): string[] {
+  if (keyFile === undefined) return [];
+  const secretLines = readSecretSync(keyFile, 'definitions.credentialsKeyFile').match(/\S.*\S|\S/g) ?? [];
+  if (secretLines.length > 0 && secretLines.every((line) => line.length >= 32)) return secretLines;
+  throw new PlatformError(
+    'secret.unreadable',
+    'Each line of definitions.credentialsKeyFile must be a secret of at least 32 characters.',
+    { advice: 'Create one with `openssl rand -base64 32`.' },
+  );
 }
 
 /**

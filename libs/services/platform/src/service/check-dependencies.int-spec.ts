@@ -4,6 +4,8 @@ import { type AddressInfo, createServer } from 'node:net';
 import { buildConfigurationFromObject } from '../config/load-configuration.ts';
 import { checkDependencies } from './check-dependencies.ts';
 
+const probeCluster = (): Promise<void> => Promise.resolve();
+
 describe('an OpenID Connect provider', () => {
   it('must report the configured issuer', async () => {
     let document: object | undefined;
@@ -18,7 +20,11 @@ describe('an OpenID Connect provider', () => {
       // Avoid the default Redis address.
       const redis = { url: issuer.replace('http', 'redis') };
       const config = buildConfigurationFromObject({ redis, api: { publicUrl: 'http://x', openid } });
-      const reached = await checkDependencies(config, { environment: {}, onWarning: () => undefined });
+      const reached = await checkDependencies(config, {
+        environment: {},
+        onWarning: () => undefined,
+        probeCluster,
+      });
       return reached.find(({ kind }) => kind === 'openid')!.error;
     };
     document = { issuer };
@@ -44,7 +50,11 @@ describe('a Redis that does not answer', () => {
     const url = `redis://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const config = buildConfigurationFromObject({ redis: { url } });
     const warnings: string[] = [];
-    const options = { environment: {}, onWarning: (sentence: string) => warnings.push(sentence) };
+    const options = {
+      environment: {},
+      onWarning: (sentence: string) => warnings.push(sentence),
+      probeCluster,
+    };
     try {
       const named = await checkDependencies(config, options);
       expect(named).toEqual([

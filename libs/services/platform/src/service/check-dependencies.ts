@@ -1,23 +1,23 @@
 /** Tests every dependency that a configuration names, before the services start. */
+import { accessSync, constants, existsSync } from 'node:fs';
+import path from 'node:path';
 import { KlosetError } from '@etcd-kloset/errors';
-import { outboundFetch } from '@etcd-kloset/http';
+import { type EtcdConnection } from '@etcd-kloset/etcd';
+import { assertPostAllowed, outboundFetch } from '@etcd-kloset/http';
+import { connectRedis, inspectQueue, toRedisError } from '@etcd-kloset/jobs/internal';
+import { probeWrite } from '@etcd-kloset/kloset';
 import { mapConcurrently, withTimeout } from '@etcd-kloset/timing';
-import { connectEtcd } from '@etcd-kloset/etcd';
-import {
-  assertRedisPolicy,
-  connectRedis,
-  keys,
-  orRedisError,
-  toRedisError,
-} from '@etcd-kloset/jobs/internal';
-import { type Configuration } from '../config/configuration.ts';
+import { backsItselfUp } from '../config/cluster-definition.ts';
+import { type Configuration, type WebhookConfig } from '../config/configuration.ts';
+import { buildRedisConnectionOptions } from '../config/redis-connection.ts';
 import { readSecretSync } from '../config/source/variables.ts';
 import { WIDER_KEY_NEEDED } from '../errors.ts';
-import { readWebhookSecrets } from '../notifications/channel-settings.ts';
-import { resolveConnection } from '../registry/resolve-connection.ts';
+import { locateEventQueue, readWebhookSecrets } from '../notifications/channel-settings.ts';
+import { resolveAttachments, resolveConnection } from '../registry/resolve-connection.ts';
+import { readCredentialsKeyFile } from '../registry/secrets-cipher.ts';
 import { createStorePool, type StorePool } from '../stores/store-pool.ts';
 import { readDefinitionKeys } from './read-definition-keys.ts';
-import { buildRedisConnectionOptions } from '../config/redis-connection.ts';
+import { requireSameKeysForReplication, requireUsableRedis } from './startup-requirements.ts';
 
 export { buildConfigurationFromObject, loadConfiguration } from '../config/load-configuration.ts';
 export { findLookAlikeNames } from '../config/cluster-definition.ts';
@@ -28,7 +28,7 @@ export { requireUsableConfigurationFile } from './startup-checks.ts';
 
 /** The result of testing one dependency. */
 export interface DependencyResult {
-  readonly kind: 'redis' | 'definitions' | 'openid' | 'store' | 'webhook' | 'cluster';
+  readonly kind: 'redis' | 'definitions' | 'openid' | 'folder' | 'store' | 'webhook' | 'cluster';
   /** The dependency's name in the configuration. */
   readonly name: string | undefined;
   readonly error: unknown;
@@ -38,6 +38,8 @@ interface ReachOptions {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Receives warnings, such as loose permissions on a key file. */
   readonly onWarning: (sentence: string) => void;
+  /** Takes the steps of a backup before its snapshot, and throws if one fails. This library cannot import them. */
+  readonly probeCluster: (connection: EtcdConnection, attach: readonly string[]) => Promise<void>;
   readonly signal?: AbortSignal;
 }
 
@@ -47,8 +49,8 @@ const MAX_CONCURRENT_CHECKS = 16;
 const TIMEOUT_MS = 15_000;
 
 /**
- * Reads every configured secret, opens every store with each of its keys, and reads every cluster's revision
- * with the permissions that a backup needs. It writes nothing and calls no webhook.
+ * Tests each dependency with the code that the services use for it. It writes one test object to each store, deletes that
+ * again, and calls no webhook.
  */
 export async function checkDependencies(
   config: Configuration,
@@ -61,23 +63,29 @@ export async function checkDependencies(
   });
   const { api, definitions: definitionKeyFiles, webhooks, clusters } = config;
   const hasDefinitionKeys =
-    (definitionKeyFiles.signingKeyFile ?? definitionKeyFiles.publicKeyFile) !== undefined;
+    (definitionKeyFiles.signingKeyFile ??
+      definitionKeyFiles.publicKeyFile ??
+      definitionKeyFiles.credentialsKeyFile) !== undefined;
+  const { spoolFolder } = config.limits;
   const checks: (readonly [DependencyResult['kind'], string | undefined, () => Promise<unknown>])[] = [
-    ['redis', undefined, () => checkRedis(config)],
+    ['redis', undefined, () => checkRedis(config, options)],
     ...(hasDefinitionKeys
-      ? [['definitions', undefined, asAsync(() => readDefinitionKeys('api', config))] as const]
+      ? [['definitions', undefined, asAsync(() => checkDefinitionKeys(config))] as const]
       : []),
     ...(api.openid === undefined
       ? []
       : [['openid', api.openid.issuer, () => checkOpenId(api.openid!)] as const]),
+    ...(spoolFolder === undefined
+      ? []
+      : [['folder', spoolFolder, asAsync(() => checkSpoolFolder(spoolFolder))] as const]),
     ...stores.names.map(
       (name) => ['store', name, () => checkStoreAndKeys(stores, name, config, options)] as const,
     ),
     ...webhooks.map(
-      (webhook) => ['webhook', webhook.name, asAsync(() => readWebhookSecrets(webhook))] as const,
+      (webhook) => ['webhook', webhook.name, () => checkWebhook(webhook, config, options)] as const,
     ),
     ...Object.values(clusters).map(
-      (cluster) => ['cluster', cluster.name, () => checkCluster(cluster, config, options)] as const,
+      (cluster) => ['cluster', cluster.name, () => checkCluster(cluster, stores, config, options)] as const,
     ),
   ];
   try {
@@ -115,6 +123,8 @@ function warnIfDefaultRedisUnreachable(
 type DependencyErrorCode =
   /** A server that the services depend on did not answer the configuration check in time. */
   | 'hangs'
+  /** The services cannot create or write to `limits.spoolFolder`. */
+  | 'spool.unwritable'
   /** The identity provider reports another issuer than `api.openid.issuer`. */
   | 'openid.other-issuer';
 
@@ -125,18 +135,15 @@ function noAnswerError(ms: number): KlosetError {
   });
 }
 
-async function checkRedis({ redis: redisConfig }: Configuration): Promise<void> {
-  const { allowNoPersistence } = redisConfig;
+async function checkRedis(config: Configuration, { onWarning }: ReachOptions): Promise<void> {
   let firstError: Error | undefined;
   const redis = connectRedis({
-    ...buildRedisConnectionOptions(redisConfig),
+    ...buildRedisConnectionOptions(config.redis),
     failFast: true,
     onError: (error) => (firstError ??= error),
   });
   try {
-    // As at service startup, this command detects login errors and Redis Cluster redirects.
-    await orRedisError(redis.client.exists(keys.registry(redis.prefix)));
-    await assertRedisPolicy(redis.client, { allowNoPersistence });
+    await requireUsableRedis(redis, config, onWarning);
   } catch (error) {
     // The connection's own error is more specific than the failed command's.
     throw firstError ?? error;
@@ -151,7 +158,15 @@ async function checkStoreAndKeys(
   { clusters }: Configuration,
   { onWarning }: ReachOptions,
 ): Promise<void> {
-  await stores.openWithoutKey(name);
+  const { storage } = await stores.openWithoutKey(name);
+  await probeWrite(storage, 'clusters/');
+  await requireSameKeysForReplication({
+    service: 'api',
+    config: { stores: { [name]: stores.config(name) } },
+    stores,
+    // An unavailable target has a result of its own.
+    log: { warn: () => undefined },
+  });
   for (const keyPurpose of ['backup', 'keep', 'decrypt'] as const)
     if (stores.hasKeyFor(name, keyPurpose)) await stores.open(name, keyPurpose);
   if (!stores.hasKeyFor(name, 'backup')) return;
@@ -169,6 +184,44 @@ async function checkStoreAndKeys(
   onWarning(
     `${name}: its ${keyLimitPhrase}, so no other cluster can be registered in this store. ${WIDER_KEY_NEEDED}`,
   );
+}
+
+function checkDefinitionKeys(config: Configuration): void {
+  readDefinitionKeys('api', config);
+  readCredentialsKeyFile(config.definitions.credentialsKeyFile);
+}
+
+/** The snapshot worker creates the folder if it is missing, so the closest existing parent must be writable. */
+function checkSpoolFolder(folder: string): void {
+  let existing = folder;
+  while (!existsSync(existing)) existing = path.dirname(existing);
+  try {
+    // The final slash rejects a file.
+    accessSync(`${existing}/`, constants.W_OK);
+  } catch (cause) {
+    throw new KlosetError<DependencyErrorCode>('spool.unwritable', `${existing} is not a writable folder.`, {
+      advice: 'Set limits.spoolFolder to a folder in which the services may create files.',
+      cause,
+    });
+  }
+}
+
+async function checkWebhook(
+  webhook: WebhookConfig,
+  { redis }: Configuration,
+  { environment, onWarning }: ReachOptions,
+): Promise<void> {
+  const { url } = readWebhookSecrets(webhook);
+  if (webhook.format !== 'bullmq')
+    // E-mail never goes through a proxy.
+    return assertPostAllowed(new URL(url), {
+      allowPrivate: webhook.allowPrivate,
+      environment: webhook.format === 'email' ? {} : environment,
+    });
+  // `npm start` runs a Redis of its own, whose address is not known here.
+  if (url === '' && redis.source === 'default') return;
+  const warning = await inspectQueue(locateEventQueue(webhook, redis));
+  if (warning !== undefined) onWarning(warning.message);
 }
 
 /** Checks that the provider's issuer matches the configuration, without signing in. */
@@ -205,17 +258,15 @@ function asAsync(work: () => unknown): () => Promise<unknown> {
 
 async function checkCluster(
   cluster: Configuration['clusters'][string],
+  stores: StorePool,
   { secrets }: Configuration,
-  { environment, onWarning, signal }: ReachOptions,
+  { environment, onWarning, probeCluster }: ReachOptions,
 ): Promise<void> {
+  await stores.openForCluster(cluster.store, 'backup', { name: cluster.name });
+  if (backsItselfUp(cluster)) return;
   const connection = await resolveConnection(cluster, secrets.folder, {
     environment,
     onWarning: (sentence) => onWarning(`${cluster.name}: ${sentence}`),
   });
-  const client = await connectEtcd({ ...connection, signal });
-  try {
-    await client.linearizableRevision();
-  } finally {
-    client.close();
-  }
+  await probeCluster(connection, await resolveAttachments(cluster, secrets.folder));
 }

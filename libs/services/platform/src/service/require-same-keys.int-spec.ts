@@ -5,7 +5,7 @@ import { createLogger } from '../logs/logger.ts';
 import { LocalStore, indexStoresByName } from '../spec-support/local-store.ts';
 import { createStorePool } from '../stores/store-pool.ts';
 import { type ServiceName } from './boot.ts';
-import { requireSameKeysForReplication } from './start-service.ts';
+import { requireSameKeysForReplication } from './startup-requirements.ts';
 
 describe('a service whose stores are replicated', () => {
   let main: LocalStore;

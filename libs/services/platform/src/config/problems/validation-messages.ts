@@ -1,4 +1,4 @@
-import { suggestClosestName } from '@etcd-kloset/errors';
+import { suggestFieldName } from '@etcd-kloset/errors';
 import { type z } from 'zod';
 import { type Path } from '../json-schema.ts';
 
@@ -45,7 +45,7 @@ function isKeySafeToShow(key: string): boolean {
 }
 
 function describeUnknownKey(key: string, knownNames: readonly string[]): string {
-  const suggestion = suggestClosestName(key, knownNames);
+  const suggestion = suggestFieldName(key, knownNames);
   if (suggestion !== undefined) return `is not a key here. Did you mean ${suggestion}?`;
   return knownNames.length === 0
     ? 'is not a key here.'
