@@ -5,6 +5,7 @@ import { describeConsole } from './support/describe-console.ts';
 const VIEWS = [
   '',
   'add-cluster',
+  'jobs',
   'clusters/shop-us',
   'clusters/shop-us/changes',
   'clusters/shop-us/deleted',

@@ -21,6 +21,7 @@ import { SnapshotsModule } from './snapshots/snapshots.module.ts';
 import { StoresModule } from './stores/stores.module.ts';
 import { ThawsModule } from './thaws/thaws.module.ts';
 import { WebhooksModule } from './webhooks/webhooks.module.ts';
+import { WorkersModule } from './workers/workers.module.ts';
 import { IncidentsModule } from './incidents/incidents.module.ts';
 import { TicketsModule } from './tickets/tickets.module.ts';
 
@@ -35,6 +36,7 @@ import { TicketsModule } from './tickets/tickets.module.ts';
     ClustersModule,
     ProblemsModule,
     BackupsModule,
+    WorkersModule,
     RequestsModule,
     SchedulesModule,
     SnapshotsModule,

@@ -205,3 +205,25 @@ await describeWith(tools, 'the search for deleted objects', ([program]) => {
     ]);
   });
 });
+
+await describeWith(tools, 'the search for deleted Helm records', ([program]) => {
+  const record = (name: string): string => `/registry/secrets/shop/sh.helm.release.v1.${name}`;
+  const system = useBackedUpEtcd(program, async ({ etcd, store }) => {
+    const client = await etcd.createClient();
+    for (const name of ['web.v9', 'web.v10', 'gone.v1', 'cut.v1', 'cut.v2'])
+      await client.put(record(name), configMap('red'));
+    await store.backUp('prod', etcd.endpoints);
+    for (const name of ['web.v9', 'gone.v1', 'cut.v2']) await client.delete(record(name));
+    await store.follow('prod', etcd.endpoints);
+    return { clusters: { prod: { store: 'main', endpoints: [...etcd.endpoints] } } };
+  });
+
+  it('counts a record as routine only if its release has a newer one', async () => {
+    const search = async (routine: string): Promise<unknown[]> => {
+      const request = { key: 'reader', params: { cluster: 'prod' }, query: { routine } } as const;
+      return (await call(system.api, 'searchDeleted', 200, request)).body.items.map(({ key }) => key);
+    };
+    expect(await search('false')).toEqual(['cut.v2', 'gone.v1'].map(record));
+    expect(await search('true')).toEqual(['cut.v2', 'gone.v1', 'web.v9'].map(record));
+  });
+});

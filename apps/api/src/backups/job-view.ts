@@ -17,6 +17,7 @@ import { type IndexRefreshService } from '../store-index/index-refresh.service.t
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, hasSnapshot } from '../store-index/store-state.ts';
 import { ClusterBackupQueue, waitsForEarlierBackup } from './cluster-backup-queue.ts';
+import { findWaitReason } from './wait-reason.ts';
 import { toSnapshotView } from '../snapshots/snapshot-view.ts';
 
 /** The API's view of a backup job, or undefined if the job was removed in the meantime. */
@@ -57,6 +58,7 @@ export async function describeJob(
     alsoRequestedBy: job.data.alsoRequestedBy,
     retryOf,
     after: isQueuedBehindBackup ? job.data.after : undefined,
+    waitingFor: findWaitReason(job, queueState, error),
     attempts: { made: countAttempts(job, state, step), most: job.opts.attempts ?? 1 },
     progress: await readProgress(redis, job, state),
     result: parsedResult.success ? parsedResult.data : undefined,

@@ -16,11 +16,13 @@ import * as snapshots from './routes/snapshots.ts';
 import * as stores from './routes/stores.ts';
 import * as thaws from './routes/thaws.ts';
 import * as tickets from './routes/restore-tickets.ts';
+import * as workers from './routes/workers.ts';
 
 const ROUTE_MODULE_EXPORTS = {
   ...clusters,
   ...openProblems,
   ...backups,
+  ...workers,
   ...snapshots,
   ...look,
   ...incidents,

@@ -11,6 +11,7 @@ import SnapshotsView from '../snapshots/snapshots-view.tsx';
 
 const AddClusterView = lazy(() => import('../cluster-form/add-cluster-view.tsx'));
 const ClusterView = lazy(() => import('../cluster/cluster-view.tsx'));
+const JobsView = lazy(() => import('../jobs/jobs-view.tsx'));
 const JobView = lazy(() => import('../jobs/job-view.tsx'));
 const SnapshotView = lazy(() => import('../snapshot/snapshot-view.tsx'));
 const StoreView = lazy(() => import('../stores/store-view.tsx'));
@@ -47,6 +48,9 @@ const routes = (
       </Route>
       <Route path="/clusters/:cluster/:tab?">
         {({ cluster, tab }) => <ClusterView key={cluster} name={decodeURIComponent(cluster)} tab={tab} />}
+      </Route>
+      <Route path="/jobs">
+        <JobsView />
       </Route>
       <Route path="/jobs/:job">{({ job: jobId }) => <JobView key={jobId} id={jobId} />}</Route>
       <Route path="/snapshots">

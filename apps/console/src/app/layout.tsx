@@ -11,6 +11,7 @@ import { OutageBanner } from '../problems/outage-banner.tsx';
 
 const PAGES = [
   ['/', 'Clusters'],
+  ['/jobs', 'Jobs'],
   ['/snapshots', 'Snapshots'],
   ['/stores', 'Stores'],
   ['/events', 'Events'],
@@ -51,9 +52,7 @@ export function Layout({ user, children }: LayoutProps) {
 }
 
 function isCurrentPage(currentRoute: string, href: string): boolean {
-  return href === '/'
-    ? /^\/($|clusters\/|add-cluster|jobs\/)/.test(currentRoute)
-    : currentRoute.startsWith(href);
+  return href === '/' ? /^\/($|clusters\/|add-cluster)/.test(currentRoute) : currentRoute.startsWith(href);
 }
 
 /**

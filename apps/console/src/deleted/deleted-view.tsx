@@ -6,6 +6,7 @@ import { useState } from 'react';
 import { Link } from 'wouter';
 import { api } from '../api/client.ts';
 import { hasContinuousBackup, type Cluster } from '../api/clusters.ts';
+import { problemsQuery } from '../api/problems.ts';
 import { CliCommands } from '../snapshot/cli-commands.tsx';
 import { ObjectView } from '../snapshot/keys/object-view.tsx';
 import { type RestoreSource, RestoreDialog, SelectionBar } from '../snapshot/restore-dialog.tsx';
@@ -95,7 +96,7 @@ export default function DeletedView({ cluster }: { readonly cluster: Cluster }) 
           ]}
         />
         <Switch
-          label="Include routine deletions (events, leases, pods, jobs)"
+          label="Include routine deletions (events, pods, Helm history)"
           checked={requestParameters.routine}
           onChange={(event) => setUrlParameters({ routine: event.currentTarget.checked ? 'true' : null })}
           mb={8}
@@ -140,6 +141,10 @@ function DeletedObjectList({
   readonly withRoutine: boolean;
 }) {
   const { cluster, store, items, truncated, recreatedCount, newestWriteAt } = page;
+  const { data: problems = [] } = useQuery(problemsQuery(cluster));
+  const hasMassDeletion = problems.some(
+    ({ code, endedAt }) => code === 'etcd.mass-deletion' && endedAt === undefined,
+  );
   const [selectedObjects, setSelectedObjects] = useState<ReadonlySet<DeletedObject>>(new Set());
   const [openedObject, setOpenedObject] = useState<DeletedObject>();
   const [isRestoreAllDialogOpen, setRestoreAllDialogOpen] = useState(false);
@@ -191,6 +196,7 @@ function DeletedObjectList({
         <Group gap="sm">
           <Button
             size="compact-md"
+            variant={hasMassDeletion ? 'filled' : 'default'}
             disabled={restorableObjects.length === 0}
             onClick={() => setRestoreAllDialogOpen(true)}
           >

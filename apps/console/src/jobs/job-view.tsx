@@ -17,7 +17,7 @@ import { PROOFS, AFTER_DATA_LOSS } from '../ui/proof-status.tsx';
 import { QueryResult } from '../ui/query-result.tsx';
 import { Status, type Tone } from '../ui/status.tsx';
 import { formatTime } from '../ui/time.ts';
-import { BACKUP_STAGES, RunningJob } from './running-job.tsx';
+import { BACKUP_STAGES, describeRequesters, RunningJob } from './running-job.tsx';
 
 const STATES: Record<Job['state'], readonly [Tone, string]> = {
   delayed: ['busy', 'waiting'],
@@ -26,14 +26,6 @@ const STATES: Record<Job['state'], readonly [Tone, string]> = {
   committed: ['good', 'succeeded'],
   failed: ['error', 'failed'],
   cancelled: ['none', 'cancelled'],
-};
-
-const TRIGGERS: Record<Job['trigger'], string> = {
-  api: 'an API call',
-  queue: 'a queue request',
-  schedule: 'the schedule',
-  'catch-up': 'the schedule, after a missed run',
-  retry: 'a retry',
 };
 
 /** One backup job: its attempts, stages and result. */
@@ -107,9 +99,7 @@ function JobDetails({ job }: { readonly job: Job }) {
       <dl className="facts">
         <Fact name="Requested">
           {formatTime(requestedAt)}
-          <div className="dim">
-            by {[job.requestedBy ?? TRIGGERS[job.trigger], ...(job.alsoRequestedBy ?? [])].join(', ')}
-          </div>
+          <div className="dim">by {describeRequesters(job)}</div>
         </Fact>
         <Fact name="Started">{startedAt === undefined ? 'not yet' : formatTime(startedAt)}</Fact>
         <Fact name="Finished">{finishedAt === undefined ? 'not yet' : formatTime(finishedAt)}</Fact>

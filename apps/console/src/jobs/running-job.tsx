@@ -1,5 +1,6 @@
 import { bodyOf } from '@etcd-kloset/client';
 import { Group, Button, Progress, Stack, Text } from '@mantine/core';
+import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
 import { api } from '../api/client.ts';
 import { useHasRole } from '../api/session.ts';
@@ -9,6 +10,8 @@ import { formatBytes, formatCount } from '../ui/format.ts';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { Status } from '../ui/status.tsx';
 import { useMutationWithNotification } from '../ui/use-action.ts';
+import { workersQuery } from './pipeline-queries.ts';
+import { describeWait } from './wait-reasons.ts';
 
 /** The stages of a backup, in order. */
 export const BACKUP_STAGES = {
@@ -18,6 +21,18 @@ export const BACKUP_STAGES = {
   wait: 'Waiting for uploads',
   commit: 'Committing the snapshot',
 } as const;
+
+const TRIGGERS: Record<Job['trigger'], string> = {
+  api: 'an API call',
+  queue: 'a queue request',
+  schedule: 'the schedule',
+  'catch-up': 'the schedule, after a missed run',
+  retry: 'a retry',
+};
+
+export function describeRequesters({ requestedBy, trigger, alsoRequestedBy = [] }: Job): string {
+  return [requestedBy ?? TRIGGERS[trigger], ...alsoRequestedBy].join(', ');
+}
 
 /** The progress of a backup that is running or queued. */
 export function RunningJob({ job, withLink = false }: { readonly job: Job; readonly withLink?: boolean }) {
@@ -29,6 +44,8 @@ export function RunningJob({ job, withLink = false }: { readonly job: Job; reado
   );
   const isRunning = job.state === 'running';
   const { streamBytes = 0, expectedBytes = 0, chunks: chunkCounts } = progress ?? {};
+  const { data: workers = [] } = useQuery(workersQuery);
+  const wait = describeWait(job, workers);
   const queuedText =
     error === undefined
       ? 'Backup queued'
@@ -40,7 +57,9 @@ export function RunningJob({ job, withLink = false }: { readonly job: Job; reado
           <Status tone="busy">
             {isRunning ? (progress ? BACKUP_STAGES[progress.stage] : 'Starting') : queuedText}
           </Status>{' '}
+          {wait?.isBlocked === true && <Status tone="error">{wait.text}</Status>}
           <Text span inherit c="dimmed">
+            {wait?.isBlocked === false && job.waitingFor !== 'uploads' && `${wait.text} `}
             {!isRunning && dueAt !== undefined && <RelativeTime time={dueAt} />}
             {streamBytes > 0 &&
               ` ${formatBytes(streamBytes)}${expectedBytes > 0 ? ` of ${formatBytes(expectedBytes)}` : ''}`}

@@ -6,6 +6,7 @@ import { Link } from 'wouter';
 import { type Cluster, clustersQuery } from '../api/clusters.ts';
 import { type Problem, problemsQuery } from '../api/problems.ts';
 import { useHasRole } from '../api/session.ts';
+import { MissingWorkers } from '../jobs/missing-workers.tsx';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { useUrlFilters, FilterSelect } from '../ui/filters.tsx';
 import { formatCount, compareNatural } from '../ui/format.ts';
@@ -48,6 +49,7 @@ export function OverviewView() {
         {clustersQueryResult.data?.length !== 0 && addButton}
       </Group>
       {error !== null && clustersQueryResult.error === null && <ErrorAlert error={error} onRetry={refetch} />}
+      <MissingWorkers withLink />
       <SharedProblems problems={problems} clusters={clustersQueryResult.data ?? []} />
       <QueryResult query={clustersQueryResult}>
         {(allClusters) =>

@@ -49,7 +49,7 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
   const startDrillMutation = useStartDrill(cluster, store);
   return (
     <Group gap="sm">
-      <Button component={Link} href={buildRestorePagePath(record)}>
+      <Button component={Link} href={buildRestorePagePath(record)} variant="default">
         Restore cluster…
       </Button>
       {canDownload && retrievalStatusQuery.data?.readable !== false && (

@@ -8,13 +8,14 @@ import { getResourceKind } from '@etcd-kloset/change-log';
 import { type KeyEntry, type KeyView } from '@etcd-kloset/inspect';
 import { isRoutinelyDeletedKind, planReplay, type SegmentOutline, type Timeline } from '@etcd-kloset/kloset';
 import { parseObjectKey } from '@etcd-kloset/kubernetes';
+import { isHelmRecord, LiveHelmReleases } from './helm-release-records.ts';
 import { type RestorePointCatalog } from './restore-point-catalog.ts';
 import { createWriteTimeLookup, type WriteTimeBound } from './write-time.ts';
 
 export interface DeletedKeyQuery {
   readonly since: Date;
   readonly until: Date | undefined;
-  /** Whether to include the kinds that Kubernetes deletes all the time. */
+  /** Whether to include the kinds that Kubernetes deletes all the time, and the release records that Helm has expired. */
   readonly routine: boolean;
   /** Whether to include deleted keys that have since been recreated. Default: false. */
   readonly recreated?: boolean;
@@ -76,7 +77,9 @@ export async function listDeletedKeys(
   const workloadsByKey = new Map<string, { namespace: string | undefined; deletedObject: DeletedObject }>();
   let searchedViewCount = 0;
   for (const { snapshot, revision } of candidateViews.slice(0, MAX_VIEWS)) {
-    if (deletedObjectsByKey.size > limit) break;
+    // Most of Helm's records are left out below, so they must not end the search.
+    const isCounted = (key: string): boolean => includesRoutineDeletions || !isHelmRecord(key);
+    if ([...deletedObjectsByKey.keys()].filter(isCounted).length > limit) break;
     searchedViewCount++;
     await withView(snapshot, revision, async (view) => {
       const classifyViewKey = (key: string) => classifyKey(key, view.kubernetesPrefixes);
@@ -115,6 +118,7 @@ export async function listDeletedKeys(
     for (const [key, { namespace, deletedObject }] of workloadsByKey)
       if (deletedNamespaces.has(namespace)) deletedObjectsByKey.set(key, deletedObject);
   }
+  const helmReleases = new LiveHelmReleases();
   if (deletedObjectsByKey.size > 0) {
     await withView(
       latestSnapshot.id,
@@ -122,6 +126,7 @@ export async function listDeletedKeys(
       async (view) => {
         for await (const entryBatch of view.entries()) {
           for (const { latin1Key } of entryBatch) {
+            helmReleases.add(latin1Key);
             const recreatedObject = deletedObjectsByKey.get(latin1Key);
             if (recreatedObject !== undefined)
               deletedObjectsByKey.set(latin1Key, { ...recreatedObject, isRecreated: true });
@@ -130,7 +135,10 @@ export async function listDeletedKeys(
       },
     );
   }
-  const allDeletedObjects = [...deletedObjectsByKey.values()];
+  const allDeletedObjects = [...deletedObjectsByKey.values()].filter(
+    ({ entry, isRecreated }) =>
+      includesRoutineDeletions || isRecreated || !helmReleases.isSuperseded(entry.latin1Key),
+  );
   const listedDeletions = allDeletedObjects
     .filter(({ isRecreated }) => includesRecreatedKeys || !isRecreated)
     .sort((a, b) => b.deletedRevision - a.deletedRevision);

@@ -1487,6 +1487,26 @@ export interface paths {
     patch?: never;
     trace?: never;
   };
+  '/v1/workers': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    /**
+     * Count the live workers of each kind
+     * @description Any API key is sufficient.
+     */
+    get: operations['countWorkers'];
+    put?: never;
+    post?: never;
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
 }
 export type webhooks = Record<string, never>;
 export interface components {
@@ -5788,6 +5808,12 @@ export interface components {
       store: string;
       /** @enum {string} */
       trigger: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
+      /**
+       * @description Why no snapshot worker is working on an unfinished job. It waits for its schedule’s jitter, an earlier backup of the cluster, a free snapshot worker, a slot for a large database, the upload of its chunks, its next attempt, an unavailable store, or a cluster that backs itself up.
+       * @enum {string}
+       */
+      waitingFor?:
+        'schedule' | 'earlier-backup' | 'worker' | 'large-slot' | 'uploads' | 'retry' | 'store' | 'cluster';
     };
     JobPage: {
       items: components['schemas']['Job'][];
@@ -7581,6 +7607,21 @@ export interface components {
     WebhookTest: {
       delivered: boolean;
       error?: components['schemas']['Failure'];
+    };
+    WorkerCount: {
+      /** @enum {string} */
+      kind:
+        'snapshot-worker' | 'chunk-worker' | 'storage-writer' | 'follower' | 'store-keeper' | 'drill-worker';
+      /** @description The number of processes that are connected to Redis. Missing if Redis does not allow `CLIENT LIST`. */
+      live?: number;
+      /**
+       * @description Missing for a kind of worker that serves all stores.
+       * @example main
+       */
+      store?: string;
+    };
+    Workers: {
+      workers: components['schemas']['WorkerCount'][];
     };
   };
   responses: never;
@@ -16118,6 +16159,77 @@ export interface operations {
         };
       };
       /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `redis.full`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  countWorkers: {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description The kinds of workers, in the order of the pipeline. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['Workers'];
+        };
+      };
+      /** @description Bad request: `http.malformed`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`. */
       503: {
         headers: {
           /** @description Seconds. */

@@ -15,7 +15,8 @@ export { toJobFailure, parseJobFailure, isUnfinished } from './queues/job-state.
 export { maintenanceQueue, type MaintenanceQueue } from './queues/queue-names.ts';
 export { findRetriedFailures, findUnrunDrill, findUnservedQueues } from './queues/queue-depths.ts';
 export { toRedisError, unwrapReplies } from './redis/redis-errors.ts';
-export { hasLiveFollower } from './stores/follower-assignment.ts';
+export { readWorkerCounts } from './queues/worker-counts.ts';
+export { countLiveFollowers, hasLiveFollower } from './stores/follower-assignment.ts';
 export { countStoredChunks } from './staging/staging.ts';
 export { recordDailySizes } from './stores/daily-sizes.ts';
 export {

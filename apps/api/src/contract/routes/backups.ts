@@ -45,6 +45,13 @@ export const jobSchema = z
       description:
         'While this backup is `queued`: the earlier backup of the same cluster that must finish first.',
     }),
+    waitingFor: z
+      .enum(['schedule', 'earlier-backup', 'worker', 'large-slot', 'uploads', 'retry', 'store', 'cluster'])
+      .optional()
+      .meta({
+        description:
+          'Why no snapshot worker is working on an unfinished job. It waits for its schedule’s jitter, an earlier backup of the cluster, a free snapshot worker, a slot for a large database, the upload of its chunks, its next attempt, an unavailable store, or a cluster that backs itself up.',
+      }),
     retryOf: jobId.optional().meta({ description: 'The failed backup that this one repeats.' }),
     attempts: z.object({ made: count, most: count }).meta({
       description:

@@ -194,7 +194,7 @@ function ObjectDiff({ change, comparison }: Pick<ObjectChangeProps, 'change' | '
       </QueryResult>
       <Group gap="sm">
         {isRestorable(change) && (
-          <Button size="xs" onClick={() => setRestoreDialogOpen(true)}>
+          <Button size="xs" variant="default" onClick={() => setRestoreDialogOpen(true)}>
             Restore the version before this change
           </Button>
         )}

@@ -74,6 +74,7 @@ function KeyValueAndHistory({
       <Group gap="sm">
         {/* The user opens a diff to see an unwanted change, so the button then restores the version before that change. */}
         <Button
+          variant="default"
           disabled={key.base64}
           onClick={() => setPointToRestore(isDiffVisible ? previousPoint : shownPoint)}
         >

@@ -93,13 +93,17 @@ export async function shareClusters(
 const ALIVE_MS = 2 * 60_000;
 
 /** Whether any follower has polled recently. */
-export async function hasLiveFollower({ client, prefix }: RedisHandle): Promise<boolean> {
+export async function hasLiveFollower(redis: RedisHandle): Promise<boolean> {
+  return (await countLiveFollowers(redis)) > 0;
+}
+
+export async function countLiveFollowers({ client, prefix }: RedisHandle): Promise<number> {
   const [redisNowSeconds] = await orRedisError(client.time());
   const assignmentHashEntries = Object.entries(await orRedisError(client.hgetall(keys.followers(prefix))));
-  return assignmentHashEntries.some(
+  return assignmentHashEntries.filter(
     ([field, polledAt]) =>
       field.startsWith('follower ') && Number(redisNowSeconds) * 1000 - Number(polledAt) < ALIVE_MS,
-  );
+  ).length;
 }
 
 const LEAVE = redisScript(`
