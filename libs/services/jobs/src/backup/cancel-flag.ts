@@ -21,9 +21,14 @@ export async function isCancelled(redis: RedisHandle, backupId: string): Promise
   return (await orRedisError(redis.client.exists(keys.cancel(redis.prefix, backupId)))) === 1;
 }
 
-/** Throws the non-retryable error `backup.cancelled` if cancellation was requested. */
+/**
+ * Throws the non-retryable error `backup.cancelled` if cancellation was requested. That comes too late for a backup whose
+ * `backup.committed` was emitted, even if its worker died before it completed the job.
+ */
 export async function assertNotCancelled(redis: RedisHandle, backupId: string): Promise<void> {
-  if (await isCancelled(redis, backupId)) throw cancelledError();
+  if (!(await isCancelled(redis, backupId))) return;
+  const committedKey = keys.emitted(redis.prefix, `${backupId}/committed`);
+  if ((await orRedisError(redis.client.exists(committedKey))) === 0) throw cancelledError();
 }
 
 export function cancelledError(): JobsError {

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
+import { assertNotCancelled, requestCancel } from '../backup/cancel-flag.ts';
 import { connectRedis, type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { RESULT, SAMPLES } from '../spec-support/sample-events.ts';
@@ -101,6 +102,14 @@ await describeWith(requireRedis(), 'emitting events', (program) => {
     await emitOutcome(redis, backup, { ...RESULT, proof: 'proven' });
     expect(await emitOnce(redis, 'backup.failed', { ...SAMPLES['backup.failed'], backup })).toBeUndefined();
     expect(await stream()).toHaveLength(1);
+  });
+
+  it('of a commit ends the time in which the backup can be cancelled', async () => {
+    const backup = randomUUID();
+    await requestCancel(redis, backup);
+    await expect(assertNotCancelled(redis, backup)).rejects.toMatchObject({ code: 'backup.cancelled' });
+    await emitOutcome(redis, backup, RESULT);
+    await expect(assertNotCancelled(redis, backup)).resolves.toBeUndefined();
   });
 
   it('adds the labels of the cluster, and leaves out the labels of the backup if both do not fit', async () => {

@@ -135,8 +135,8 @@ export async function emitEventsOnce(
 }
 
 /**
- * A backup has one final event. Its job can still fail after `backup.committed`, if its worker dies then and the job is
- * cancelled before another worker completes it.
+ * A backup has one final event. Its job can still fail after `backup.committed`, for example if it loses its worker
+ * too often.
  */
 async function contradictsCommit(
   { client, prefix }: RedisHandle,
