@@ -10,6 +10,7 @@ import { eventually, withDeadline } from '../e2e/support/eventually.ts';
 import { type Fault, planFaults } from './support/fault-plan.ts';
 import { Ledger, type Reported } from './support/ledger.ts';
 import { expectAllEmpty, expectAllRequestsFinish, expectAllStored } from './support/expect-invariants.ts';
+import { expectOneFinalEventPerBackup, expectTrueAnswers } from './support/expect-team-results.ts';
 import { createSeededRandom } from '../e2e/support/random.ts';
 import { Traffic } from './support/traffic.ts';
 import { startFault } from './support/fault-targets.ts';
@@ -65,7 +66,7 @@ await describeWith(requireEtcd('3.5'), 'services that are killed, paused and dis
   }, 300_000);
 
   it(
-    `finish every accepted request and keep every reported snapshot, in ${ROUNDS} rounds`,
+    `give every accepted request its true result and one event, and keep every reported snapshot, in ${ROUNDS} rounds`,
     async () => {
       const faults = planFaults(random, ROUNDS, system.kinds);
       traffic.start();
@@ -86,6 +87,7 @@ await describeWith(requireEtcd('3.5'), 'services that are killed, paused and dis
       }
       // Make sure that the faults actually interrupted some backups.
       expect(ledger.rereadCount).toBeGreaterThan(ROUNDS / 25);
+      expect(ledger.answers.length).toBeGreaterThan(0);
       await expectSchedule();
       await expectRestores();
       failed = false;
@@ -118,6 +120,8 @@ await describeWith(requireEtcd('3.5'), 'services that are killed, paused and dis
     ).toEqual([]);
     await withDeadline('all processes are healthy again', HEALTHY_WITHIN_MS, system.whenHealthy());
     await expectAllRequestsFinish(system.api, ledger);
+    expectTrueAnswers(ledger);
+    await expectOneFinalEventPerBackup(system.test.redis, ledger);
     const ended = Date.now();
     await expectAllEmpty(system.test);
     const emptied = Date.now();
@@ -144,7 +148,7 @@ await describeWith(requireEtcd('3.5'), 'services that are killed, paused and dis
     const proofs = [...ledger.reported.values()].filter(({ proof }) => proof === 'proven').length;
     return (
       `${ledger.accepted.size} requests (${[...count].map(([what, n]) => `${n} ${what}`).join(', ')}), ` +
-      `${ledger.rereadCount} restarted; ${ledger.reported.size} snapshots, ${proofs} of them verified`
+      `${ledger.answers.length} answered while they waited, ${ledger.rereadCount} restarted; ${ledger.reported.size} snapshots, ${proofs} of them verified`
     );
   }
 

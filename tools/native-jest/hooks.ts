@@ -29,7 +29,7 @@ registerHooks({
     return next(specifier, context);
   },
   load(url, context, next) {
-    if (!url.startsWith('file:') || !/\.tsx?$/.test(url) || !url.includes('/apps/'))
+    if (!url.startsWith('file:') || !/\.tsx?$/.test(url) || !/\/apps\/|\.processor\.ts$/.test(url))
       return next(url, context);
     const file = fileURLToPath(url);
     const source = readFileSync(file, 'utf8');

@@ -11,6 +11,7 @@ import { fillRandom } from '../../e2e/support/services/fill-random.ts';
 import { TestSystem } from '../../e2e/support/services/test-system.ts';
 import { type Replicas } from './request-with-failover.ts';
 import { ChaosService } from './chaos-service.ts';
+import { getTeam, TEAMS } from './expect-team-results.ts';
 import { PowerLoss } from './power-loss.ts';
 import { etcdVictim, redisVictim, serviceVictim, type Victim } from './fault-targets.ts';
 
@@ -95,7 +96,7 @@ export class ChaosSystem {
       (name: string, i: number): [string, ClusterInput] => {
         const schedule = i === 0 ? { schedule: { cron: '* * * * *' } } : {};
         const proved = { onlyEndpoints: true, requireProof: i % 2 === 0 };
-        return [name, { store, endpoints: [...at], ...proved, ...schedule }];
+        return [name, { store, endpoints: [...at], labels: { team: getTeam(name) }, ...proved, ...schedule }];
       };
     const test = await TestSystem.start({
       redisServer: await requireRedis(),
@@ -107,6 +108,12 @@ export class ChaosSystem {
           ...SINGLES.map(definition('main', endpoints.slice(0, 1))),
           ...THREES.map(definition('other', endpoints.slice(1))),
         ]),
+        webhooks: TEAMS.map((team) => ({
+          name: team,
+          format: 'bullmq',
+          clusters: { team },
+          events: ['backup.committed', 'backup.failed'],
+        })),
         limits: {
           // Less than the concurrent backups need, so that they compete for staging space.
           stagingBytes: '64MiB',

@@ -29,15 +29,16 @@ const EMPTIES_WITHIN_MS = 180_000;
  * outcome.
  */
 export async function expectAllRequestsFinish(api: Replicas, ledger: Ledger): Promise<void> {
-  await eventually('all requests end', ENDS_WITHIN_MS, async () => {
-    const open = await Promise.all(ledger.unresolved.map((each) => pollRequest(api, ledger, each)));
-    return describeItems(open);
-  });
   await eventually('every waiting client gets a result', ENDS_WITHIN_MS, () =>
     describeItems([...ledger.following].map(([id, { isReported }]) => (isReported ? undefined : id))),
   );
   await Promise.all([...ledger.following.values()].map(({ ended }) => ended));
   ledger.following.clear();
+  // This comes second, because a waiting client repeats a request that Redis has lost.
+  await eventually('all requests end', ENDS_WITHIN_MS, async () => {
+    const open = await Promise.all(ledger.unresolved.map((each) => pollRequest(api, ledger, each)));
+    return describeItems(open);
+  });
   await eventually('every backup has a final event', ENDS_WITHIN_MS, () =>
     describeItems(
       [...ledger.outcomes].map(([id, outcome]) =>

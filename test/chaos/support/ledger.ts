@@ -14,7 +14,12 @@ export interface Accepted {
 }
 
 export type Outcome =
-  | { readonly state: 'committed' | 'failed' | 'cancelled'; readonly backup: string; readonly code?: string }
+  | {
+      readonly state: 'committed' | 'failed' | 'cancelled';
+      readonly backup: string;
+      readonly code?: string;
+      readonly snapshot?: string | undefined;
+    }
   /** The request was in the last second of writes that Redis lost in a simulated power failure. */
   | { readonly state: 'lost' };
 
@@ -25,6 +30,14 @@ export interface Reported {
   readonly store: string;
   readonly proof: string;
   readonly revision: number;
+}
+
+/** The last answer to an API request that waited for its result. */
+interface WaitAnswer {
+  readonly backup: string;
+  /** The id of the snapshot, or the code of the problem. */
+  readonly verdict: string;
+  readonly answeredAt: number;
 }
 
 /** A client that waits for the outcome of a request. */
@@ -44,6 +57,7 @@ export class Ledger {
   readonly accepted = new Map<string, Accepted>();
   readonly outcomes = new Map<string, Outcome>();
   readonly reported = new Map<string, Reported>();
+  readonly answers: WaitAnswer[] = [];
   readonly losses: Loss[] = [];
   /** The backups for which a final event was emitted. */
   readonly withFinalEvent = new Set<string>();
@@ -77,7 +91,12 @@ export class Ledger {
     const { code } = job.error ?? {};
     if (job.state !== 'committed' && code === undefined)
       throw new Error(`job ${job.id} failed without a code`);
-    this.outcomes.set(id, { state: job.state, backup: job.id, ...(code === undefined ? {} : { code }) });
+    this.outcomes.set(id, {
+      state: job.state,
+      backup: job.id,
+      snapshot: job.result?.snapshot,
+      ...(code === undefined ? {} : { code }),
+    });
     return true;
   }
 

@@ -19,6 +19,7 @@ export interface JobAnswer {
 export interface Answer<T> {
   readonly status: number;
   readonly body: T;
+  readonly location: string | null;
   /** When the successful attempt was sent, and when its response arrived. */
   readonly sentAt: number;
   readonly answeredAt: number;
@@ -49,7 +50,11 @@ export async function requestWithFailover<T>(
       },
       signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
     })
-      .then(async (response) => ({ status: response.status, body: (await response.json()) as T }))
+      .then(async (response) => ({
+        status: response.status,
+        location: response.headers.get('location'),
+        body: (await response.json()) as T,
+      }))
       // The replica is down, or it died during the response.
       .catch(() => undefined);
     if (answer !== undefined && isFinal(answer)) return { ...answer, sentAt, answeredAt: Date.now() };

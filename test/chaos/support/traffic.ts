@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isJobsError, type RedisHandle, requestBackup, waitForBackup } from '@etcd-kloset/jobs';
 import { type EtcdClient } from '@etcd-kloset/testing';
 import { requestWithFailover, type JobAnswer, type Replicas } from './request-with-failover.ts';
-import { Follower, type Ledger } from './ledger.ts';
+import { type Accepted, Follower, type Ledger } from './ledger.ts';
 import { type Random } from '../../e2e/support/random.ts';
 
 export interface TrafficOptions {
@@ -61,8 +61,8 @@ export class Traffic {
     const { random, clusters } = this.#options;
     while (!signal.aborted) {
       const cluster = random.pick(clusters());
-      const id = random.chance(0.5)
-        ? await this.#requestThroughApi(cluster)
+      const id = random.chance(0.6)
+        ? await (random.chance(0.7) ? this.#requestAndWait(cluster) : this.#requestThroughApi(cluster))
         : await this.#requestThroughQueue(cluster);
       if (random.chance(0.05)) {
         await pause(random.between(0, 3000), signal);
@@ -83,6 +83,44 @@ export class Traffic {
     if (status !== 202) throw new Error(`a backup was answered with ${status}: ${JSON.stringify(body)}`);
     ledger.accept({ id: body.job.id, cluster, via: 'api', sentAt, answeredAt });
     return body.job.id;
+  }
+
+  /** Sends a request that waits, and keeps repeating it on any replica in the background until it has a result. */
+  async #requestAndWait(cluster: string): Promise<string> {
+    const { api, ledger } = this.#options;
+    const options = { idempotencyKey: randomUUID(), signal: this.#gaveUp.signal };
+    const firstSentAt = Date.now();
+    let accepted: Accepted | undefined;
+    const askOnce = async (): Promise<boolean> => {
+      const { status, body, location, answeredAt } = await requestWithFailover<{
+        job?: JobAnswer;
+        code?: string;
+      }>(api, 'POST', `/v1/clusters/${cluster}/backups?wait=2`, options);
+      // The request still waits for a killed replica's claim on its key.
+      if (status === 504 && location === null) return false;
+      if (![200, 409, 504].includes(status))
+        throw new Error(`a wait was answered with ${status}: ${JSON.stringify(body)}`);
+      const id = location!.split('/').at(-1)!;
+      if (accepted !== undefined && accepted.id !== id && !ledger.mayBeLost(accepted))
+        throw new Error(`the repeated request for the backup ${accepted.id} caused the second backup ${id}`);
+      if (accepted?.id !== id)
+        ledger.accept((accepted = { id, cluster, via: 'api', sentAt: firstSentAt, answeredAt }));
+      if (status === 504) return false;
+      if (status === 200) ledger.report(body.job!.result!);
+      ledger.answers.push({ backup: id, verdict: body.job?.result?.snapshot ?? body.code!, answeredAt });
+      return true;
+    };
+    const firstAcceptance = Promise.withResolvers<string>();
+    const waitForResult = async (): Promise<void> => {
+      for (let hasResult = false; !hasResult;) {
+        hasResult = await askOnce();
+        if (accepted !== undefined) firstAcceptance.resolve(accepted.id);
+      }
+    };
+    const follower = new Follower(waitForResult());
+    follower.ended.catch(firstAcceptance.reject);
+    ledger.following.set(options.idempotencyKey, follower);
+    return firstAcceptance.promise;
   }
 
   /** Retries the same request until Redis accepts it, and then waits for its result in the background. */

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { connectRedis, type RedisHandle } from '@etcd-kloset/jobs';
-import { type ConfigurationInput, newApiKey, type ServiceName } from '@etcd-kloset/platform';
+import { type ConfigurationInput, newApiKey, type Role, type ServiceName } from '@etcd-kloset/platform';
 import { reserveFreePorts, RedisServer, type RedisServerOptions } from '@etcd-kloset/testing';
 import { stringify } from 'yaml';
 import { ServiceProcess } from './service-process.ts';
@@ -28,6 +28,8 @@ export interface SystemOptions {
   readonly places?: Readonly<Record<string, StorePlace>>;
   /** The environment of the CLI commands that create the stores. */
   readonly env?: NodeJS.ProcessEnv;
+  /** The roles of the API key. Default: admin. */
+  readonly roles?: Role[];
   /** Further configuration. Stores, Redis and an API key are added automatically. */
   readonly configuration?: ConfigurationInput;
 }
@@ -74,13 +76,17 @@ export class TestSystem {
     const { token, hash } = newApiKey('test');
     const [port] = await reserveFreePorts(1);
     const system = new TestSystem(folder, redisServer, stores, { port: port!, key: token });
-    system.configure(options.configuration ?? {}, { port: port!, hash }, options.places);
+    system.configure(
+      options.configuration ?? {},
+      { port: port!, hash, roles: options.roles },
+      options.places,
+    );
     return system;
   }
 
   configure(
     more: ConfigurationInput,
-    { port, hash }: { readonly port: number; readonly hash: string },
+    { port, hash, roles }: Pick<SystemOptions, 'roles'> & { readonly port: number; readonly hash: string },
     places: SystemOptions['places'] = {},
   ): void {
     const configuration: ConfigurationInput = {
@@ -95,7 +101,7 @@ export class TestSystem {
       limits: { spoolFolder: path.join(this.folder, 'spool'), ...more.limits },
       api: {
         listen: { host: '127.0.0.1', port },
-        keys: [{ name: 'test', role: 'admin', hash }],
+        keys: [{ name: 'test', role: roles ?? 'admin', hash }],
         // Tests poll the API frequently and must not hit the rate limit.
         rateLimit: { requestsPerMinute: 100_000, unauthenticatedPerMinute: 100_000 },
         ...more.api,
