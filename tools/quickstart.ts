@@ -1,5 +1,5 @@
 /**
- * Demonstrates the product on a real etcd: a backup, continuous backup, a destructive mistake, a point-in-time
+ * Demonstrates the product on a real etcd: a backup through the services, continuous backup, a destructive mistake, a point-in-time
  * restore, and a comparison with the original. It leaves no files or processes behind.
  *
  *   npm run quickstart
@@ -15,23 +15,35 @@ import {
   EtcdCluster,
   fillEtcdWithKubeObjects,
   requireAnyEtcd,
+  requireRedis,
   RestoredEtcd,
   startReaper,
   ToolUnavailableError,
 } from '@etcd-kloset/testing';
+import { isUpToDate } from './build-freshness.ts';
+import { backUpThroughServices, SERVICES_PROGRAM } from './quickstart-services.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '..');
 const PROGRAM = path.join(ROOT, 'apps/cli/dist/etcd-kloset.js');
 const NEW_KEYS = 100;
 const FOLLOWER_TIMEOUT_MS = 120_000;
 
-console.log('Getting etcd and building etcd-kloset…');
+console.log('Getting etcd and Redis, and building etcd-kloset…');
 const tools = await requireAnyEtcd(console.log).catch((error: unknown) => {
   if (!(error instanceof ToolUnavailableError)) throw error;
   console.error(`The quickstart needs etcd 3.4 to 3.7 with its tools on PATH, because ${error.reason}.`);
   process.exit(1);
 });
-runNode([path.join(ROOT, 'apps/cli/build.ts')], { cwd: ROOT });
+const redisProgram = await requireRedis(console.log).catch((error: unknown) => {
+  if (!(error instanceof ToolUnavailableError)) throw error;
+  console.log(
+    `The services need Redis, which is unavailable because ${error.reason}. The command line will run the same pipeline in one process.`,
+  );
+  return undefined;
+});
+if (!isUpToDate(PROGRAM)) runNode([path.join(ROOT, 'apps/cli/build.ts')], { cwd: ROOT });
+if (redisProgram !== undefined && !isUpToDate(SERVICES_PROGRAM))
+  runNode([path.join(ROOT, 'tools/build-services.ts'), 'embedded'], { cwd: ROOT });
 
 const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-quickstart-'));
 // The reaper cleans up even if this process is interrupted.
@@ -53,17 +65,21 @@ try {
   await fillEtcdWithKubeObjects(client, { targetBytes: 8_000_000 });
   console.log(`etcd has ${await countKeys(client)} keys.`);
 
-  printHeading('2. Create an encrypted store, and take a snapshot');
+  printHeading(
+    `2. Create an encrypted store, and ${redisProgram === undefined ? 'take a snapshot' : 'request a backup from the services'}`,
+  );
   runKloset('init backups --generate-identity owner.key --quiet');
+  if (redisProgram !== undefined)
+    await backUpThroughServices({ folder, env, endpoints: cluster.endpoints, redisProgram, reaper });
   setVariables({
     ETCD_KLOSET_STORE: 'backups',
     ETCD_KLOSET_CLUSTER: 'demo',
     ETCD_KLOSET_KEY_FILE: 'owner.key',
   });
   setVariables({ ETCDCTL_ENDPOINTS: cluster.endpoints.join(',') });
-  console.log(runKloset('backup --require-proof'));
+  if (redisProgram === undefined) console.log(runKloset('backup --require-proof'));
 
-  printHeading('3. Start continuous backup');
+  printHeading('3. Start continuous backup on the command line, which needs no services');
   follower = startInBackground('follow --interval 1s --hash-interval 10s --quiet');
   let revision = 0n;
   for (let i = 0; i < NEW_KEYS; i++) revision = await client.put(`/shop/orders/${i}`, `order ${i}`);
@@ -93,7 +109,9 @@ try {
   console.log(
     `\nThe restore is verified: the new etcd is identical, including the ${NEW_KEYS} keys written after the snapshot.`,
   );
-  console.log('To back up your own etcd, see docs/getting-started.md.');
+  console.log(
+    'For a fleet, continue with docs/services/tutorial.md. For one cluster, see docs/getting-started.md.',
+  );
 } finally {
   if (follower !== undefined) await stopProcess(follower);
   await cluster?.stop();

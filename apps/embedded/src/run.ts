@@ -24,6 +24,7 @@ import { type Demo } from './demo/demo.ts';
 import { parseOptions, USAGE } from './options.ts';
 import { findRedisExecutable, startEmbeddedRedis } from './redis/embedded-redis.ts';
 import { createAndLockStateFolder, type StateFolder } from './state/state-folder.ts';
+import { writeEnvironmentFile } from './state/write-environment-file.ts';
 
 const STATE_FOLDER = 'etcd-kloset-data';
 const DEMO_FOLDER = 'etcd-kloset-demo';
@@ -52,6 +53,7 @@ export async function runAllServices(argv: readonly string[], env: NodeJS.Proces
       return runServicesUntilStopped(
         { ...configAndGeneratedDefaults, config: { ...configAndGeneratedDefaults.config, redis } },
         reloadConfiguration,
+        stateFolder,
         env,
         demo,
       );
@@ -90,6 +92,7 @@ function printToStderr(sentence: string): void {
 async function runServicesUntilStopped(
   configured: Configured,
   reload: () => Promise<Configuration>,
+  state: StateFolder,
   env: NodeJS.ProcessEnv,
   demo: Demo | undefined,
 ): Promise<void> {
@@ -116,7 +119,15 @@ async function runServicesUntilStopped(
   if (runningService.app !== undefined) {
     logStartup(serviceInfrastructure);
     const apiUrl = await (runningService.app as INestApplication).getUrl();
-    process.stderr.write(formatStartupMessage(configured, apiUrl));
+    const { redis } = configured.config;
+    const environmentFile = await writeEnvironmentFile(state, {
+      apiUrl,
+      keyFile: configured.firstKey?.file,
+      redisUrl: redis.source === 'default' ? redis.url : undefined,
+    });
+    process.stderr.write(
+      `${formatStartupMessage(configured, apiUrl)}To use it from another shell: . ${environmentFile}\n\n`,
+    );
     if (demo !== undefined)
       process.stderr.write(await demo.seedAndFormatWelcome(apiUrl, serviceInfrastructure.redis));
   }
