@@ -148,6 +148,7 @@ const layers = [
     onlyDependOnLibsWithTags: [
       'layer:base',
       'layer:hosts',
+      'layer:http',
       'layer:kubernetes',
       'layer:client',
       'layer:platform',

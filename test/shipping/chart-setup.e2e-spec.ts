@@ -215,6 +215,15 @@ await describeWith(
       ]).toEqual([true, false]);
     });
 
+    it('gives no proxy to the controller, which may not reach it', async () => {
+      const withController = await render({
+        proxy: { url: 'http://proxy.example:3128' },
+        controller: { enabled: true },
+      });
+      const { env = [] } = findPod(withController, 'controller').spec.containers[0]!;
+      expect(env.filter(({ name }) => name.endsWith('_PROXY'))).toEqual([]);
+    });
+
     it('takes a URL with a password from a Secret', async () => {
       const withSecret = await render({
         proxy: { url: 'http://proxy.example:3128', existingSecret: 'proxy' },

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { buildConfigurationFromObject, createHealthRegistry, createLogger } from '@etcd-kloset/platform';
 import { KubeClient } from './kube/kube-client.ts';
-import { KubeconfigFile } from './kube/kubeconfig.ts';
+import { findKubeconfig } from './kube/kubeconfig.ts';
 import { type Controller, openController } from './open-controller.ts';
 import { buildResourcePath } from './resources/api-group.ts';
 import { FakeKube } from './spec-support/fake-kube.ts';
@@ -84,7 +84,7 @@ describe('a controller with several management clusters', () => {
   });
 
   it('uses a renewed kubeconfig or token file as soon as the old token is rejected', async () => {
-    const client = new KubeClient(new KubeconfigFile(writeKubeconfig('config', { token: 'first' })));
+    const client = new KubeClient(findKubeconfig(writeKubeconfig('config', { token: 'first' })));
     const read = (): Promise<unknown> => client.get('/api/v1/namespaces/kube-system');
     await read();
     kube.token = 'second';

@@ -236,7 +236,7 @@ export function createHomeClusterClient({
   bindRoles,
 }: Pick<ControllerConfig, 'kubeconfigFile' | 'bindRoles'>): KubeClient {
   const kubeconfig = findKubeconfig(kubeconfigFile);
-  kubeconfig.current();
+  kubeconfig();
   return new KubeClient(kubeconfig, bindRoles);
 }
 

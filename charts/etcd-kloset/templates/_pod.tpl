@@ -62,8 +62,10 @@ affinity:
 {{- $env := concat $all.extraEnv (.values.extraEnv | default list) }}
 {{- $names := list }}
 {{- range $env }}{{ $names = append $names .name }}{{ end }}
+{{- /* The controller connects only to API servers, and the network policies keep it from the proxy. */}}
+{{- $skipped := ternary (list "HTTPS_PROXY" "HTTP_PROXY" "NO_PROXY") list (eq (toString .service) "controller") }}
 {{- range include "etcd-kloset.outboundEnv" .root | fromYamlArray }}
-{{- if not (has .name $names) }}{{ $env = prepend $env . }}{{ end }}
+{{- if not (has .name (concat $names $skipped)) }}{{ $env = prepend $env . }}{{ end }}
 {{- end }}
 {{- if and $all.setup.recipient (include "etcd-kloset.needsStoreCredentials" .) (not (has "AWS_SHARED_CREDENTIALS_FILE" $names)) }}
 {{- $env = prepend $env (dict "name" "AWS_SHARED_CREDENTIALS_FILE" "value" "/etc/etcd-kloset/stores/aws") }}

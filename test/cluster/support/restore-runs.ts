@@ -34,7 +34,7 @@ export interface RunStatus {
  * loop restarts it without the kubelet's back-off.
  */
 const KILL_AFTER_EACH_WRITE = `import { subscribe } from 'node:diagnostics_channel';
-subscribe('undici:request:headers', ({ request: { method, path }, response }) => {
+subscribe('http.client.response.finish', ({ request: { method, path }, response }) => {
   if (method === 'GET' || response.statusCode >= 300 || !path.startsWith('/api') || /dryRun|backuptargets|leases|selfsubjectreviews/.test(path)) return;
   console.log('killed after', method, path);
   process.kill(process.pid, 'SIGKILL');

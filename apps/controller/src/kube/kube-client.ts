@@ -1,18 +1,13 @@
+import { createInterface } from 'node:readline';
+import { text as readText } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { describeError } from '@etcd-kloset/errors';
-import { withTimeout } from '@etcd-kloset/timing';
-import { HttpMethod, type KubeConfig, RequestContext, Watch } from '@kubernetes/client-node';
-import { type Dispatcher, getGlobalDispatcher } from 'undici';
-import { ControllerError, KubeApiError, hasKubeStatus } from '../errors.ts';
+import { KubeTransport } from '@etcd-kloset/http/kubernetes';
+import { type Watch } from '@kubernetes/client-node';
+import { KubeApiError, hasKubeStatus } from '../errors.ts';
 import { bindRoles } from './bind-roles.ts';
 import { type KubeList } from './kube-object.ts';
-import { type KubeconfigSource } from './kubeconfig.ts';
+import { createConnectionError, type KubeconfigSource } from './kubeconfig.ts';
 
-/**
- * Credentials are reloaded at this interval, because tokens and certificates are renewed while the process
- * runs.
- */
-const CREDENTIALS_TTL_MS = 60_000;
 const TIMEOUT_MS = 20_000;
 const PAGE_SIZE = 500;
 /**
@@ -20,20 +15,13 @@ const PAGE_SIZE = 500;
  * while it fills the cache for a new kind.
  */
 const THROTTLED_ATTEMPTS = 4;
-const LONGEST_WAIT_SECONDS = 5;
+const LONGEST_WAIT_MS = 5000;
 /** The delays before retrying a denied request, which give a new RoleBinding time to take effect. */
 const BINDING_PAUSES_MS = [200, 500, 2000];
 /**
  * The maximum number of characters to quote from an error response that is not a Kubernetes Status object.
  */
 const MAX_ERROR_LENGTH = 2000;
-
-interface SignedIn {
-  readonly server: string;
-  readonly dispatcher: Dispatcher;
-  readonly headers: Readonly<Record<string, string>>;
-  until: number;
-}
 
 /** The request methods of a {@link KubeClient}, for code that also accepts a restricted client. */
 export type KubeRequests = Pick<
@@ -43,34 +31,48 @@ export type KubeRequests = Pick<
 
 /** A minimal client for the Kubernetes REST API. Objects are addressed by their API paths. */
 export class KubeClient {
-  readonly #kubeconfig: KubeconfigSource;
+  readonly #transport: KubeTransport;
   readonly #clusterRolesToBind: readonly string[];
-  #sessionPromise: Promise<SignedIn> | undefined;
 
   /** @param roles the ClusterRoles to bind in a namespace that denies a request; see {@link bindRoles} */
-  constructor(kubeconfig: KubeconfigSource, roles: readonly string[] = []) {
+  constructor(kubeconfig: KubeconfigSource, roles: readonly string[] = [], environment = process.env) {
     this.#clusterRolesToBind = roles;
-    this.#kubeconfig = kubeconfig;
+    this.#transport = new KubeTransport({
+      loadTarget: kubeconfig,
+      createError: createConnectionError,
+      environment,
+      userAgent: 'etcd-kloset-controller',
+      timeoutMs: TIMEOUT_MS,
+      loginTimeoutMs: TIMEOUT_MS,
+      maxAttempts: THROTTLED_ATTEMPTS,
+      maxRetryAfterMs: LONGEST_WAIT_MS,
+    });
   }
 
-  /** Starts a watch with the current kubeconfig. It never rejects: every failure goes to `done`. */
-  async watch(...[path, query, onEvent, done]: Parameters<Watch['watch']>): Promise<AbortController> {
-    try {
-      const config = this.#kubeconfig.current();
-      // Authenticate first, because the library's watch has no timeout for a credential helper. `authenticate` has a
-      // timeout, and caches the token.
-      await authenticate(
-        config,
-        new RequestContext(config.getCurrentCluster()?.server ?? '', HttpMethod.GET),
-      );
-      return await new Watch(config).watch(path, query, onEvent, (error?: { statusCode?: number }) => {
-        if (error?.statusCode === 401) this.#kubeconfig.invalidate();
-        done(error);
+  /** Starts a watch. It never rejects: every failure goes to `done`, and a silent watch ends with a `TimeoutError`. */
+  watch(...[path, query, onEvent, done]: Parameters<Watch['watch']>): Promise<AbortController> {
+    const stopController = new AbortController();
+    const parameters = new URLSearchParams({ ...(query as Record<string, string>), watch: 'true' });
+    const readEvents = async (): Promise<void> => {
+      const response = await this.#transport.open({
+        method: 'GET',
+        path: `${path}?${parameters.toString()}`,
+        watchSignal: stopController.signal,
       });
-    } catch (error) {
-      done(error);
-      return new AbortController();
-    }
+      const { statusCode } = response;
+      // The informer lists the objects again if it finds the `statusCode` 410.
+      if (statusCode !== 200)
+        throw Object.assign(
+          new KubeApiError(`GET ${path}`, statusCode!, parseErrorMessage(await readText(response))),
+          { statusCode },
+        );
+      for await (const line of createInterface({ input: response })) {
+        const event = JSON.parse(line) as { type: string; object: unknown };
+        onEvent(event.type, event.object, event);
+      }
+    };
+    readEvents().then(() => done(null), done);
+    return Promise.resolve(stopController);
   }
 
   get<Answer>(path: string): Promise<Answer> {
@@ -123,61 +125,28 @@ export class KubeClient {
   }
 
   /** Closes the connections. A later request reopens them. */
-  async close(): Promise<void> {
-    const lastSessionPromise = this.#sessionPromise;
-    this.#sessionPromise = undefined;
-    await closeDispatcher(await lastSessionPromise?.catch(() => undefined));
+  close(): Promise<void> {
+    this.#transport.close();
+    return Promise.resolve();
   }
 
   async #sendRequest<Answer>(method: string, path: string, body?: object, attempt = 1): Promise<Answer> {
     const methodAndPath = `${method} ${path.replace(/\?.*/, '')}`;
-    const session = await this.#getOrRefreshCredentials();
-    const { server, dispatcher, headers } = session;
-    let response: Dispatcher.ResponseData;
-    let responseBody: string;
-    try {
-      const { origin, pathname, search } = new URL(server + path);
-      response = await dispatcher.request({
-        origin,
-        path: pathname + search,
-        method,
-        headers: {
-          ...headers,
-          accept: 'application/json',
-          'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
-        },
-        body: body === undefined ? null : JSON.stringify(body),
-        signal: AbortSignal.timeout(TIMEOUT_MS),
-      });
-      responseBody = await response.body.text();
-    } catch (cause) {
-      throw new ControllerError(
-        'kubernetes.unreachable',
-        `The Kubernetes API server at ${server} is unreachable: ${describeError(cause)}`,
-        { retryable: true, cause },
-      );
-    }
-    if (response.statusCode === 401 && attempt === 1) {
-      // Expire the cached credentials, because the kubeconfig or its token may have been renewed.
-      session.until = 0;
-      this.#kubeconfig.invalidate();
-      return this.#sendRequest(method, path, body, attempt + 1);
-    }
-    if (response.statusCode === 429 && attempt < THROTTLED_ATTEMPTS) {
-      await sleep(Math.min(Number(response.headers['retry-after']) || 1, LONGEST_WAIT_SECONDS) * 1000);
-      return this.#sendRequest(method, path, body, attempt + 1);
-    }
+    const { status, text: responseBody } = await this.#transport.request({
+      method,
+      path,
+      body: body && JSON.stringify(body),
+    });
     const roleBindingWaitMs = BINDING_PAUSES_MS[attempt - 1];
     if (
-      response.statusCode === 403 &&
+      status === 403 &&
       roleBindingWaitMs !== undefined &&
       (await this.#tryBindRolesAfterDenial(parseErrorMessage(responseBody)))
     ) {
       await sleep(roleBindingWaitMs);
       return this.#sendRequest(method, path, body, attempt + 1);
     }
-    if (response.statusCode >= 300)
-      throw new KubeApiError(methodAndPath, response.statusCode, parseErrorMessage(responseBody));
+    if (status >= 300) throw new KubeApiError(methodAndPath, status, parseErrorMessage(responseBody));
     return JSON.parse(responseBody) as Answer;
   }
 
@@ -191,61 +160,11 @@ export class KubeClient {
       bindRoles(this, this.#clusterRolesToBind, namespace)
     );
   }
-
-  async #getOrRefreshCredentials(): Promise<SignedIn> {
-    const lastSessionPromise = this.#sessionPromise;
-    const cachedSession = await lastSessionPromise?.catch(() => undefined);
-    if (cachedSession !== undefined && cachedSession.until > performance.now()) return cachedSession;
-    if (lastSessionPromise === this.#sessionPromise) {
-      this.#sessionPromise = this.#loadCredentials();
-      // Close the previous connections only after their running requests have finished or timed out.
-      setTimeout(() => void closeDispatcher(cachedSession), TIMEOUT_MS).unref();
-    }
-    return this.#sessionPromise!;
-  }
-
-  async #loadCredentials(): Promise<SignedIn> {
-    const config = this.#kubeconfig.current();
-    const server = config.getCurrentCluster()?.server.replace(/\/$/, '');
-    if (server === undefined)
-      throw new ControllerError('controller.bad-kubeconfig', 'The kubeconfig has no current cluster.', {
-        advice: 'Set its current-context to a context that names a cluster and a user.',
-      });
-    const authRequestContext = new RequestContext(server, HttpMethod.GET);
-    await authenticate(config, authRequestContext);
-    return {
-      server,
-      dispatcher: authRequestContext.getDispatcher() ?? getGlobalDispatcher(),
-      headers: authRequestContext.getHeaders(),
-      until: performance.now() + CREDENTIALS_TTL_MS,
-    };
-  }
-}
-
-/**
- * Adds credentials to the request, with a timeout because a credential helper may hang.
- * @throws ControllerError `controller.bad-kubeconfig`
- */
-async function authenticate(config: KubeConfig, request: RequestContext): Promise<void> {
-  try {
-    const timeoutError = (): Error => new Error(`no credentials within ${TIMEOUT_MS / 1000} s`);
-    await withTimeout(config.applySecurityAuthentication(request), TIMEOUT_MS, timeoutError);
-  } catch (cause) {
-    throw new ControllerError(
-      'controller.bad-kubeconfig',
-      `The controller cannot authenticate to ${new URL(request.getUrl()).origin}: ${describeError(cause)}`,
-      { advice: 'Check the user of the kubeconfig, and the files that it names.', retryable: true, cause },
-    );
-  }
 }
 
 function ignoreNotFound(error: unknown): undefined {
   if (!hasKubeStatus(error, 404)) throw error;
   return undefined;
-}
-
-async function closeDispatcher(session: SignedIn | undefined): Promise<void> {
-  if (session !== undefined && session.dispatcher !== getGlobalDispatcher()) await session.dispatcher.close();
 }
 
 function parseErrorMessage(text: string): string {

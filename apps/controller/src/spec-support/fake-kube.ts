@@ -2,10 +2,8 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { KubeConfig } from '@kubernetes/client-node';
 import { KubeClient } from '../kube/kube-client.ts';
 import { type SecretObject } from '../kube/kube-object.ts';
-import { createFixedKubeconfig } from '../kube/kubeconfig.ts';
 import { type BackupRun } from '../resources/backup-run.ts';
 import { type BackupTarget } from '../resources/backup-target.ts';
 
@@ -31,11 +29,14 @@ export class FakeKube {
 
   private constructor(server: Server) {
     this.#server = server;
-    const config = new KubeConfig();
     const { port } = server.address() as AddressInfo;
     this.url = `http://127.0.0.1:${port}`;
-    config.loadFromClusterAndUser({ name: 'fake', server: this.url, skipTLSVerify: true }, { name: 'fake' });
-    this.client = new KubeClient(createFixedKubeconfig(config));
+    this.client = new KubeClient(() => ({
+      context: 'fake',
+      namespace: 'default',
+      cluster: { server: this.url },
+      user: {},
+    }));
   }
 
   /** @param uid the UID of the kube-system namespace, which identifies the cluster */

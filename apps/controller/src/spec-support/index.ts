@@ -2,3 +2,5 @@ export { NAMESPACE, planRunWithApi } from '../restores/spec-support/plan-run-wit
 export { buildResourcePath } from '../resources/api-group.ts';
 export { openController } from '../open-controller.ts';
 export { FakeKube } from './fake-kube.ts';
+export { KubeClient } from '../kube/kube-client.ts';
+export { findKubeconfig } from '../kube/kubeconfig.ts';

@@ -13,8 +13,15 @@ export interface HttpClientOptions {
   readonly environment?: Environment | undefined;
   /** CAs to trust in addition to the system's. */
   readonly caFile?: CaFile | undefined;
-  /** Overrides for TLS connections to servers. `ca` replaces all other CAs. */
-  readonly tls?: Pick<ConnectionOptions, 'ca' | 'rejectUnauthorized'> | undefined;
+  /** Overrides for TLS connections to servers. `ca` and `secureContext` replace all other CAs. */
+  readonly tls?:
+    | Pick<
+        ConnectionOptions,
+        'ca' | 'secureContext' | 'rejectUnauthorized' | 'servername' | 'checkServerIdentity'
+      >
+    | undefined;
+  /** Default: the proxy that the environment selects. */
+  readonly chooseProxy?: ((url: URL) => Proxy | undefined) | undefined;
   /** Resolves the names of servers that are reached without a proxy. */
   readonly lookup?: LookupFunction | undefined;
   /** Whether to reuse connections until `close`. Default: false. */
@@ -77,7 +84,7 @@ export class HttpClient {
    */
   async send(url: URL, request: HttpRequest): Promise<IncomingMessage> {
     request.signal?.throwIfAborted();
-    const proxy = findProxy(url, this.#environment);
+    const proxy = (this.#options.chooseProxy ?? findProxy)(url, this.#environment);
     const timeoutController = new AbortController();
     const signal =
       request.signal === undefined
@@ -149,7 +156,10 @@ export class HttpClient {
       return request;
     }
     const prepareTlsOptionsAndTunnel = async (): Promise<ConnectionOptions> => {
-      const options = { ...tls, ...(tls?.ca === undefined && { secureContext: loadSecureContext() }) };
+      const options = {
+        ...tls,
+        ...((tls?.ca ?? tls?.secureContext) === undefined && { secureContext: loadSecureContext() }),
+      };
       if (proxy === undefined) return options;
       const socket = await openTunnel(proxy, url, loadSecureContext, signal);
       onTunnel();

@@ -13,6 +13,11 @@ export interface Proxy {
   readonly headers: Readonly<Record<string, string>>;
 }
 
+interface ProxyOptions {
+  /** kubectl accepts a SOCKS5 proxy, such as that of `ssh -D`. */
+  readonly allowsSocks?: boolean;
+}
+
 /** These hosts are loopback or link-local, such as a cloud's metadata service, so no proxy can reach them. */
 const NEVER_PROXIED = ['localhost', '127.0.0.0/8', '::1', '169.254.0.0/16', 'fe80::/10', 'fd00:ec2::/32'];
 
@@ -22,7 +27,11 @@ const NEVER_PROXIED = ['localhost', '127.0.0.0/8', '::1', '169.254.0.0/16', 'fe8
  *
  * @throws HttpError `http.bad-proxy`
  */
-export function findProxy(target: URL, environment: Environment): Proxy | undefined {
+export function findProxy(
+  target: URL,
+  environment: Environment,
+  options: ProxyOptions = {},
+): Proxy | undefined {
   const proxyEnvVariable = readLowerOrUpperCaseVariable(
     environment,
     target.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY',
@@ -35,7 +44,7 @@ export function findProxy(target: URL, environment: Environment): Proxy | undefi
   const bypassesProxy = [...NEVER_PROXIED, ...noProxyEntries].some((entry) =>
     matchesNoProxyEntry(target, entry),
   );
-  return bypassesProxy ? undefined : parseProxy(proxyEnvVariable.variable, proxyEnvVariable.value);
+  return bypassesProxy ? undefined : parseProxy(proxyEnvVariable.variable, proxyEnvVariable.value, options);
 }
 
 function readLowerOrUpperCaseVariable(
@@ -48,7 +57,7 @@ function readLowerOrUpperCaseVariable(
 }
 
 /** The errors do not quote the value, because it may contain a password. */
-function parseProxy(variable: string, value: string): Proxy {
+export function parseProxy(variable: string, value: string, { allowsSocks = false }: ProxyOptions): Proxy {
   const url = URL.parse(/^[a-z][a-z0-9]*:\/\//i.test(value) ? value : `http://${value}`);
   // An unencoded # or ? in a password can leave a valid URL whose host is the user name.
   if (url === null || url.hash !== '' || url.search !== '' || url.pathname.includes('@')) {
@@ -57,7 +66,11 @@ function parseProxy(variable: string, value: string): Proxy {
         'Write it as http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, with special characters in the password percent-encoded, such as %23 for #.',
     });
   }
-  if (url.protocol !== 'http:' && url.protocol !== 'https:') {
+  if (
+    url.protocol !== 'http:' &&
+    url.protocol !== 'https:' &&
+    !(allowsSocks && /^socks5h?:$/.test(url.protocol))
+  ) {
     throw new HttpError(
       'http.bad-proxy',
       `${variable} names a ${url.protocol}// proxy, which is not supported.`,
@@ -71,7 +84,7 @@ function parseProxy(variable: string, value: string): Proxy {
   );
   const headers: Proxy['headers'] =
     url.username === '' ? {} : { 'proxy-authorization': `Basic ${base64Credentials}` };
-  return { variable, url: new URL(url.origin), headers };
+  return { variable, url: new URL(`${url.protocol}//${url.host}`), headers };
 }
 
 /** An entry is `*`, a network, a range of addresses, or an address or domain with an optional port. */

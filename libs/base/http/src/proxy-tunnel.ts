@@ -18,6 +18,7 @@ export async function openTunnel(
   secureContext: () => SecureContext,
   signal: AbortSignal,
 ): Promise<Socket> {
+  if (proxy.url.protocol.startsWith('socks')) return openSocksTunnel(proxy, target);
   const targetHostAndPort = `${target.hostname}:${getEffectivePort(target)}`;
   const headers = { ...proxy.headers, host: targetHostAndPort };
   const agent =
@@ -38,6 +39,30 @@ export async function openTunnel(
   if (status >= 200 && status < 300) return socket;
   socket.destroy();
   throw proxyRefusedError(proxy, target, status);
+}
+
+async function openSocksTunnel(proxy: Proxy, target: URL): Promise<Socket> {
+  const { SocksClient } = await import('socks');
+  const credentials = Buffer.from(
+    proxy.headers['proxy-authorization']?.split(' ')[1] ?? '',
+    'base64',
+  ).toString();
+  const [, userId = '', password = ''] = /^([^:]*):(.*)$/s.exec(credentials) ?? [];
+  const { socket } = await SocksClient.createConnection({
+    command: 'connect',
+    proxy: {
+      type: 5,
+      host: getBareHostname(proxy.url),
+      port: Number(proxy.url.port) || 1080,
+      userId,
+      password,
+    },
+    destination: { host: getBareHostname(target), port: getEffectivePort(target) },
+  }).catch((cause: unknown) => {
+    // The library's error is not attached, because it holds the proxy's password.
+    throw proxyUnreachableError(proxy, new Error((cause as Error).message));
+  });
+  return socket;
 }
 
 /**

@@ -9,7 +9,7 @@ export interface KubeApi {
   readonly namespace: string;
   /** @throws KubeStatusError; RevertError `revert.unreachable`, `revert.bad-kubeconfig` */
   request(method: 'GET' | 'POST' | 'PUT' | 'DELETE', path: string, body?: JsonObject): Promise<JsonObject>;
-  close(): Promise<void>;
+  close(): void;
 }
 
 export const REQUESTS_AT_ONCE = 16;
