@@ -184,11 +184,15 @@ await describeWith(
       });
       await waitUntil(async () => (await kube.client.list(`${SHOP}/pods`)).items.length === 2);
 
-      // The problem closes without an acknowledgement.
+      // Nothing has verified the applied objects, so the problem stays open until it is confirmed.
       const api = clientOf({ apiUrl: install.services.address, apiKey: install.services.adminKey });
-      await waitUntil(
-        async () => !JSON.stringify(await bodyOf(api.GET('/v1/problems'))).includes('etcd.mass-deletion'),
+      const isOpen = async (): Promise<boolean> =>
+        JSON.stringify(await bodyOf(api.GET('/v1/problems'))).includes('etcd.mass-deletion');
+      expect(await isOpen()).toBe(true);
+      await bodyOf(
+        api.POST('/v1/clusters/{cluster}/acknowledgements', { params: { path: { cluster: 'prod' } } }),
       );
+      await waitUntil(async () => !(await isOpen()));
     });
   },
 );

@@ -248,19 +248,31 @@ describe.each([
     expect([ROUTES, ROUTES.slice(1)].map(isRestoredBy)).toEqual([true, undefined]);
   });
 
-  it('of a namespace are restored with its objects, without its pods and unrelated objects', () => {
+  it('of a namespace stay open when objects of the same names exist again', () => {
     const objects = ['/registry/secrets/shop/db', '/registry/namespaces/shop'];
-    const all = ['/registry/pods/shop/web-1', '/registry/secrets/blog/old', ...objects];
-    const isRestoredBy = (keys: string[]) =>
+    expect(
       judge(
-        [...OTHERS, ...all],
+        [...OTHERS, ...objects],
         [
-          [1, 'delete', all],
-          [9, 'put', keys],
+          [1, 'delete', objects],
+          [9, 'put', objects],
         ],
-      )[0]!.isRestored;
-    expect(isRestoredBy([objects[1]!, '/registry/secrets/shop/other'])).toBeUndefined();
-    expect(isRestoredBy(objects)).toBe(true);
+      ),
+    ).toMatchObject([{ deletedNamespaces: ['shop'], isRestored: undefined }]);
+  });
+
+  it('of a namespace that was created in the same minute, after an unrelated deletion, stay open', () => {
+    const [unrelated, objects] = [['/registry/configmaps/blog/old'], ['/registry/namespaces/shop']];
+    expect(
+      judge(
+        [...OTHERS, ...unrelated],
+        [
+          [1, 'delete', unrelated],
+          [1, 'put', objects],
+          [1, 'delete', objects],
+        ],
+      ),
+    ).toMatchObject([{ deletedNamespaces: ['shop'], isRestored: undefined }]);
   });
 });
 

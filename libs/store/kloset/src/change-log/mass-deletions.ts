@@ -70,7 +70,7 @@ export interface MassDeletion {
   readonly isOnlyNamespaces?: boolean | undefined;
   /** More keys were lost than the cluster had left. */
   readonly isMostKeys?: boolean | undefined;
-  /** The deleted keys were created again. */
+  /** The deleted keys were created again. It is never set for Kubernetes objects. */
   readonly isRestored?: boolean | undefined;
   /** Further deletions that `deleted` omits, because their keys were created or restored during the period. */
   readonly deletedAgain?: number | undefined;
@@ -239,14 +239,17 @@ export function findMassDeletionsInActivity(
       .map(({ kind }) => kind);
     const isOnlyNamespaces =
       deletedNamespaces.length > 0 && emptiedKinds.length === 0 && deletedElsewhere < minKeys;
-    const isRestored = isDeletionRestored(activityByMinute, {
-      firstMinute: leadMinute,
-      lastMinute,
-      revisionBefore: summary.revisionBefore,
-      folders: folderLosses.folders,
-      deletedNamespaces,
-      isOnlyNamespaces,
-    });
+    // That objects of the same names exist again does not show that they are as before. Only `revert` verifies that.
+    const hasObjects =
+      deletedNamespaces.length > 0 || Object.keys(summary.kinds).some((kind) => kind !== OTHER_KEYS);
+    const isRestored =
+      !hasObjects &&
+      isDeletionRestored(activityByMinute, {
+        firstMinute: leadMinute,
+        lastMinute,
+        revisionBefore: summary.revisionBefore,
+        folders: folderLosses.folders,
+      });
     massDeletions.push({
       since: new Date(firstMinute * MINUTE_MS),
       until: new Date((lastMinute + 1) * MINUTE_MS),
