@@ -1,7 +1,7 @@
 /**
  * Measures speed and size, and compares them with other tools in the same run:
  *
- *   npm run bench [-- engine|services|follow|load|point-in-time|storage|disk|life|look|ageing|recovery|console|fleet|controller|memory|revert] [options]
+ *   npm run bench [-- engine|services|follow|load|point-in-time|storage|disk|life|look|ageing|recovery|console|fleet|controller|memory|revert|revert-list] [options]
  *
  * Absolute timings vary between runs, so rely on the ratios.
  */
@@ -23,7 +23,16 @@ const DEFAULT_BENCHES = [
   'ageing',
 ];
 // The other benchmarks run only when named, because they need a kube-apiserver, Chromium or root.
-const BENCHES = [...DEFAULT_BENCHES, 'recovery', 'console', 'fleet', 'controller', 'memory', 'revert'];
+const BENCHES = [
+  ...DEFAULT_BENCHES,
+  'recovery',
+  'console',
+  'fleet',
+  'controller',
+  'memory',
+  'revert',
+  'revert-list',
+];
 const [first, ...rest] = process.argv.slice(2);
 const selected = BENCHES.find((name) => name === first);
 const args = selected === undefined ? process.argv.slice(2) : rest;

@@ -7,7 +7,7 @@ import { createWorkstation } from './support/workstation.ts';
 const folder = temporaryFolder();
 
 await describeConsole('the tab "Recent changes"', (fixture) => {
-  it('shows the same bursts, changes and commands as `revert`', async () => {
+  it('shows the same entries, changes and commands as `revert`', async () => {
     const workstation = await createWorkstation(folder, fixture.demo, { PATH: process.env['PATH']! });
     const output = await workstation.run(
       `etcd-kloset revert --list --since '24h ago' --store ${fixture.demo.state}/store --cluster shop-us --key-file identity.txt --json`,

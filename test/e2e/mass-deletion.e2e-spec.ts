@@ -152,7 +152,7 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
       stderr: expect.stringMatching(/kubeconfig .* does not exist/) as string,
     });
     expect((await run('revert')).stdout).toMatch(
-      / namespace shop, configmap web deleted in shop\n {2}etcd-kloset revert \d+\.\.\d+ --namespace shop /,
+      / namespace shop deleted, and 1 more\n {2}etcd-kloset revert \d+\.\.\d+ --scope namespace\/shop /,
     );
     expect(await runPrinted(remedy, 1)).toMatchObject({ code: 0 });
     expect(await listDeletions()).toEqual([]);

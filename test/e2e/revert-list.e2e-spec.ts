@@ -4,7 +4,7 @@ import { type CommandResult, runCommand, runJson, startCommand } from './support
 import { eventually } from './support/eventually.ts';
 import { makeTestStore, type TestStore } from './support/test-store.ts';
 
-await describeWith(requireEtcd(), 'the list of bursts', () => {
+await describeWith(requireEtcd(), 'the list of changes', () => {
   let at: TestStore;
   let etcd: EtcdCluster;
   let environment: NodeJS.ProcessEnv;
@@ -67,7 +67,7 @@ await describeWith(requireEtcd(), 'the list of bursts', () => {
   });
   afterAll(() => Promise.all([etcd.stop(), at.remove()]));
 
-  const [DELETION, CHANGE] = ['configmap web deleted in shop', 'configmap web changed in blog, data.text'];
+  const [DELETION, CHANGE] = ['configmap web deleted', 'configmap web changed'];
 
   it('has the period that --list gets with --since and --until, and needs no cluster', async () => {
     expect(await list('--list', '--since', start)).toEqual([DELETION, CHANGE]);
@@ -79,13 +79,26 @@ await describeWith(requireEtcd(), 'the list of bursts', () => {
     expect(await list('--until', between)).toEqual([DELETION]);
   });
 
+  it('is narrowed by the selectors', async () => {
+    expect(await list('-n', 'blog')).toEqual([CHANGE]);
+    expect(await list('--scope', 'namespace/shop', '--kind', 'cm', '--name', 'web')).toEqual([DELETION]);
+    expect(await list('--by', 'deletions')).toEqual([DELETION]);
+    expect(await list('--kind', 'secrets')).toEqual([]);
+  });
+
+  it('says how far the backup reaches, also if it is empty', async () => {
+    expect((await run('revert', '-n', 'other')).stderr).toMatch(
+      /no selected changes[^]*The backup reaches until \d{4}-.* wait for continuous backup/,
+    );
+  });
+
   it('refuses options that contradict each other or are empty', async () => {
     for (const [words, message] of [
       [['--since', between, '--until', start], '--since must be before --until'],
       [['5..7', '--until', between], 'cannot be combined'],
       [['7..5'], 'FROM must be lower than TO'],
-      [['--list', '--since', start, '-n', 'shop'], 'not the list'],
-      ...['--namespace', '--kind', '--name', '--label', '--by'].map(
+      [['5..7', '--scope', 'shop'], 'is not helm/NAMESPACE/RELEASE'],
+      ...['--scope', '--namespace', '--kind', '--name', '--label', '--by'].map(
         (flag) => [['5..7', flag, ''], `${flag} is empty`] as const,
       ),
     ] as const)

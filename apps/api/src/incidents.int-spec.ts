@@ -144,18 +144,19 @@ await describeWith(tools, 'the incident routes', ([program]) => {
   });
 
   it('list the bursts of changes with their commands, within the key prefixes of the caller', async () => {
-    const list = async (key: CallOptions['key']) =>
-      (await call(system.api, 'searchBursts', 200, { key, params })).body.items;
-    const [change, deletion] = await list('reader');
-    expect(change!.changes[0]).toEqual({
-      object: 'configmaps shop/prices',
-      change: 'changed',
-      fields: ['data.colour'],
-    });
+    const list = async (key: CallOptions['key'], query: CallOptions['query'] = {}) =>
+      (await call(system.api, 'searchBursts', 200, { key, params, query })).body.items;
+    const [change, deletion] = await list('reader', { namespace: 'shop' });
+    expect(change!.changes).toEqual([
+      { object: 'configmaps shop/prices', change: 'changed', fields: ['data.colour'] },
+    ]);
     expect(deletion).toMatchObject({
-      summary: expect.stringMatching(/^25 secrets, 2 configmaps, .* deleted in 2 namespaces$/) as string,
+      namespaces: ['shop'],
+      changes: expect.arrayContaining([
+        { object: 'configmaps shop/recreated', change: 'replaced', fields: [] },
+      ]) as unknown,
       command: expect.stringMatching(
-        `^etcd-kloset revert ${beforeDeletion}\\.\\.\\d+ .*--store STORE --cluster prod$`,
+        `^etcd-kloset revert \\d+\\.\\.${newest} --scope namespace/shop --store STORE --cluster prod$`,
       ) as string,
     });
     const visible = (await list('shop-reader')).flatMap(({ changes }) => changes.map(({ object }) => object));

@@ -23,20 +23,31 @@ import {
 import { eventually } from '../../e2e/support/eventually.ts';
 
 export async function requireRevertTools() {
-  const [apiserver, controllers, helm, kubectl] = await Promise.all([
+  const [apiserver, controllers, helm, helm4, kubectl] = await Promise.all([
     requireKubeApiserver(),
     requireKubeControllerManager(),
     provideTool('helm'),
+    provideTool('helm-4'),
     provideTool('kubectl'),
     requireEtcd(),
   ]);
-  return { apiserver, controllers, helm: helm.programs['helm']!, kubectl: kubectl.programs['kubectl']! };
+  return {
+    apiserver,
+    controllers,
+    helm: { 3: helm.programs['helm']!, 4: helm4.programs['helm']! },
+    kubectl: kubectl.programs['kubectl']!,
+  };
 }
 
 type Tools = Awaited<ReturnType<typeof requireRevertTools>>;
 
 /** The objects by a name such as `deployments shop/web`, without what the cluster assigns anew. */
 export type ClusterState = Record<string, Record<string, unknown>>;
+
+interface ReleaseOptions {
+  readonly release?: string;
+  readonly version?: 3 | 4;
+}
 
 const WAIT_MS = 60_000;
 const VOLATILE =
@@ -117,19 +128,26 @@ export class RevertBed {
   }
 
   /** Installs or upgrades a release that consists of these objects. */
-  async helmUpgrade(namespace: string, objects: readonly object[]): Promise<void> {
-    const chart = path.join(this.folder, 'chart');
+  async helmUpgrade(
+    namespace: string,
+    objects: readonly object[],
+    { release = 'web', version = 3 }: ReleaseOptions = {},
+  ): Promise<void> {
+    const chart = await mkdtemp(path.join(this.folder, 'chart-'));
     await mkdir(path.join(chart, 'templates'), { recursive: true });
     await writeFile(path.join(chart, 'Chart.yaml'), 'apiVersion: v2\nname: web\nversion: 1.0.0\n');
     await writeFile(
       path.join(chart, 'templates/all.yaml'),
       objects.map((each) => JSON.stringify(each)).join('\n---\n'),
     );
-    await this.helm(`upgrade --install web ${chart} -n ${namespace} --disable-openapi-validation`);
+    await this.helm(
+      `upgrade --install ${release} ${chart} -n ${namespace} --disable-openapi-validation`,
+      version,
+    );
   }
 
-  async helm(line: string): Promise<string> {
-    return (await run(this.#tools.helm, line.split(' '), { env: this.toolEnvironment })).stdout;
+  async helm(line: string, version: 3 | 4 = 3): Promise<string> {
+    return (await run(this.#tools.helm[version], line.split(' '), { env: this.toolEnvironment })).stdout;
   }
 
   waitFor(what: string, check: () => Promise<unknown>): Promise<void> {
@@ -169,6 +187,28 @@ export class RevertBed {
     await this.waitUntilStored();
   }
 
+  /** A paused follower stores nothing, as between two uploads. */
+  signalFollower(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#follower!.process.kill(signal);
+  }
+
+  async createNamespace(namespace: string): Promise<RevertBed['kubectl']> {
+    await this.kube.client.create('/api/v1/namespaces', { metadata: { name: namespace } });
+    for (const object of ['serviceaccounts/default', 'configmaps/kube-root-ca.crt'])
+      await this.waitFor(object, () => this.kube.client.get(`/api/v1/namespaces/${namespace}/${object}`));
+    return (line, ...objects) => this.kubectl(`-n ${namespace} ${line}`, ...objects);
+  }
+
+  async readRevision(): Promise<number> {
+    return Number((await this.kube.client.list('/api/v1/namespaces?limit=1')).metadata.resourceVersion);
+  }
+
+  /** Does what the API server does every five minutes. */
+  async compact(): Promise<void> {
+    const client = await this.etcd.createClient();
+    await client.compact(await client.put('/compacted', ''));
+  }
+
   async stopFollower(): Promise<void> {
     this.#follower?.process.kill('SIGKILL');
     await this.#follower?.result;
@@ -183,11 +223,9 @@ export class RevertBed {
   }
 
   async waitUntilStored(): Promise<void> {
-    const { metadata } = await this.kube.client.list('/api/v1/namespaces?limit=1');
+    const revision = await this.readRevision();
     await this.waitFor('the follower stores the writes', async () =>
-      expect((await this.#readStatus()).clusters[0].followed?.revision).toBeGreaterThanOrEqual(
-        Number(metadata.resourceVersion),
-      ),
+      expect((await this.#readStatus()).clusters[0].followed?.revision).toBeGreaterThanOrEqual(revision),
     );
   }
 
@@ -197,12 +235,12 @@ export class RevertBed {
       .map(({ cause, remedy }) => ({ cause, words: findCommands(remedy)[0]!.words }));
   }
 
-  /** Returns the command that the list of bursts prints for the one that matches. */
+  /** Returns the command that the list prints below the newest line that matches. */
   async findBurstCommand(summary: RegExp): Promise<readonly string[]> {
     const { stdout, stderr } = await this.run('revert');
     expect(stdout + stderr).toMatch(summary);
     const lines = stdout.split('\n');
-    return findCommands(lines[lines.findIndex((line) => summary.test(line)) + 1]!)[0]!.words;
+    return findCommands(lines[lines.findLastIndex((line) => summary.test(line)) + 1]!)[0]!.words;
   }
 
   /** Returns once the garbage collector has deleted an object that has lost its owner after all earlier writes. */

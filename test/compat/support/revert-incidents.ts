@@ -30,14 +30,16 @@ export interface Scene {
   readonly expected: () => ClusterState;
 }
 
-interface Incident {
+export interface Incident {
   readonly title: string;
   readonly namespace: string;
-  /** The cause that the alert gives, or the summary in the list of bursts. */
+  /** The cause that the alert gives, or the line in the list of changes. */
   readonly found: { readonly alert: RegExp } | { readonly burst: RegExp };
   readonly hasChangeLog?: false;
   readonly deploy: (scene: Scene) => Promise<unknown>;
   readonly mistake: (scene: Scene) => Promise<unknown>;
+  /** Gets the mistake into the backup. By default, the follower stores all of it. */
+  readonly store?: (scene: Scene) => Promise<unknown>;
   /** Makes later changes, and runs the command. */
   readonly repair: (scene: Scene) => Promise<unknown>;
   readonly deployAgain: (scene: Scene) => Promise<unknown>;
@@ -180,7 +182,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     title: 'Deployments that were scaled to zero, and of which one got a new image',
     namespace: 'fleet',
-    found: { burst: /3 deployments changed in fleet, spec\.replicas, by scaler/ },
+    found: { burst: /fleet +scaler +deployment a changed, and 2 more$/m },
     deploy: ({ kubectl }) =>
       kubectl(SERVER_SIDE, ...['a', 'b', 'c'].map((name) => buildDeployment(name, 1, 2))),
     mistake: ({ kubectl }) =>
@@ -203,7 +205,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     title: 'blanked Secrets, of which one was set again',
     namespace: 'vault',
-    found: { burst: /3 secrets changed in vault, data\.password/ },
+    found: { burst: /vault +kubectl-patch +secret a changed, and 2 more$/m },
     deploy: ({ kubectl }) =>
       kubectl('apply', ...['a', 'b', 'c'].map((name) => buildSecret(name, 'correct horse'))),
     mistake: ({ kubectl }) => kubectl('patch secret a b c -p {"data":{"password":""}}'),
@@ -237,7 +239,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     title: 'a deleted claim that a pod still uses',
     namespace: 'orders',
-    found: { burst: /persistentvolumeclaim data deleted in orders/ },
+    found: { burst: /orders +- +persistentvolumeclaim data deleted$/m },
     async deploy(scene) {
       disk = await mkdtemp('/tmp/etcd-kloset-volume-');
       await writeFile(`${disk}/table`, 'orders');
@@ -275,7 +277,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     title: 'a deleted claim whose volume was erased',
     namespace: 'cache',
-    found: { burst: /persistentvolumeclaim data.* deleted in cache/ },
+    found: { burst: /cache +- +persistentvolumeclaim data deleted, and 1 more$/m },
     async deploy(scene) {
       disk = await mkdtemp('/tmp/etcd-kloset-volume-');
       await scene.kubectl('apply', buildVolume('erased', disk, 'Delete'), buildClaim('data'));
@@ -310,7 +312,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     title: 'a bad `helm upgrade` that also added objects',
     namespace: 'blog',
-    found: { burst: /created.* in blog.*, by helm/i },
+    found: { burst: /blog +helm +deployment web changed, and 3 more$/im },
     deploy: ({ bed }) => bed.helmUpgrade('blog', [buildDeployment('web', 1)]),
     mistake: ({ bed }) => bed.helmUpgrade('blog', [buildDeployment('web', 666), ...buildConfigMaps(1)]),
     async repair({ bed, kubectl, command, revert }) {
@@ -363,7 +365,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     title: 'a deleted token, a running Job, and a Service whose address was given away',
     namespace: 'ci',
-    found: { burst: /service web.* deleted in ci/ },
+    found: { burst: /ci +- +secret token deleted, and 2 more$/m },
     async deploy({ bed, kubectl }) {
       const annotations = { 'kubernetes.io/service-account.name': 'default' };
       const token = buildObject(
@@ -379,9 +381,9 @@ export const INCIDENTS: readonly Incident[] = [
       );
     },
     mistake: ({ kubectl }) => kubectl('delete secret/token job/migrate service/web'),
-    async repair({ bed, kubectl, revert, expectField }) {
+    async repair({ bed, revert, expectField }) {
       await bed.waitFor('the address is free', () =>
-        kubectl('create', buildService('other', { clusterIP: '10.96.0.77' })),
+        bed.kubectl('create', buildService('other', { clusterIP: '10.96.0.77' })),
       );
       const { stdout, stderr } = await revert(5);
       expect(stderr).toMatch(/ci\/web +with a new address, because another Service has the cluster IP/);
@@ -389,7 +391,7 @@ export const INCIDENTS: readonly Incident[] = [
       expect(stdout).toMatch(
         /Restored, but check:\n {2}secrets ci\/token: It has a new token[^]*ci\/web: Its old cluster IP[^]*ci\/migrate: It had not finished/,
       );
-      await kubectl('delete service other');
+      await bed.kubectl('delete service other');
       expectField('secrets ci/token', ['data', 'token'], expect.any(String));
       expectField('services ci/web', ['spec', 'clusterIP'], expect.stringMatching(/^10\.96\./));
       expectField('services ci/web', ['spec', 'clusterIPs', 0], expect.stringMatching(/^10\.96\./));
@@ -403,7 +405,7 @@ export const INCIDENTS: readonly Incident[] = [
   {
     title: 'a revert that is reverted, and then repeated',
     namespace: 'undo',
-    found: { burst: /2 configmaps changed in undo, data\.text/ },
+    found: { burst: /undo +kubectl-patch +configmap page-0 changed, and 1 more$/m },
     deploy: ({ kubectl }) => kubectl('apply', ...buildConfigMaps(2)),
     mistake: ({ kubectl }) => kubectl('patch configmap page-0 page-1 -p {"data":{"text":"wrong"}}'),
     async repair({ bed, kubectl, revert }) {
@@ -421,16 +423,13 @@ export const INCIDENTS: readonly Incident[] = [
   {
     title: 'a deletion between two snapshots, without a change log',
     namespace: 'plain',
-    found: { burst: /2 configmaps, deployment web deleted in plain/ },
+    found: { burst: /plain +- +deployment web deleted, and 2 more$/m },
     hasChangeLog: false,
     deploy: ({ kubectl }) => kubectl('apply', buildDeployment('web', 1), ...buildConfigMaps(2)),
-    async mistake({ bed, kubectl }) {
-      await kubectl('delete', buildDeployment('web', 1), ...buildConfigMaps(2));
-      const client = await bed.etcd.createClient();
-      await client.compact(await client.put('/compacted', ''));
-    },
+    mistake: ({ kubectl }) => kubectl('delete', buildDeployment('web', 1), ...buildConfigMaps(2)),
+    store: ({ bed }) => bed.compact().then(() => bed.backUp()),
     repair: async ({ revert }) =>
-      expect((await revert(0)).stderr).toContain('the change log does not cover the period'),
+      expect((await revert(0)).stderr).toContain('the change log does not cover revisions'),
     deployAgain: ({ kubectl }) => kubectl('apply', buildDeployment('web', 2), ...buildConfigMaps(2)),
   },
 ];

@@ -70,8 +70,12 @@ export function buildStatefulSet(name: string): object {
   return buildObject('apps/v1', 'StatefulSet', name, { spec });
 }
 
-export function buildDefinition(plural: string, kind: string): object {
-  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
+export function buildDefinition(
+  plural: string,
+  kind: string,
+  openAPIV3Schema: object = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
+): object {
+  const schema = { openAPIV3Schema };
   const spec = {
     group: 'example.com',
     scope: 'Namespaced',
@@ -84,7 +88,7 @@ export function buildDefinition(plural: string, kind: string): object {
 }
 
 /** A webhook for the ConfigMaps with the label `checked`. No pod runs, so its Service never answers. */
-export function buildWebhook(namespace: string, failurePolicy: string): object {
+export function buildWebhook(namespace: string, failurePolicy: string, name = 'check'): object {
   const webhook = {
     name: 'check.example.com',
     admissionReviewVersions: ['v1'],
@@ -94,7 +98,7 @@ export function buildWebhook(namespace: string, failurePolicy: string): object {
     objectSelector: { matchLabels: { checked: 'true' } },
     rules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['configmaps'] }],
   };
-  return buildObject('admissionregistration.k8s.io/v1', 'ValidatingWebhookConfiguration', 'check', {
+  return buildObject('admissionregistration.k8s.io/v1', 'ValidatingWebhookConfiguration', name, {
     webhooks: [webhook],
   });
 }

@@ -8,7 +8,7 @@ import { toTextOrBase64Field } from '@etcd-kloset/inspect';
 import { parseObjectKey } from '@etcd-kloset/kubernetes';
 import { BOOT, type Boot, hasRole, type Principal } from '@etcd-kloset/platform';
 import { previewRestorePoint } from '@etcd-kloset/restore-plan';
-import { listBursts, resolvePeriod, toBurstDocument, withHistory } from '@etcd-kloset/revert';
+import { listBursts, resolvePeriod, withHistory } from '@etcd-kloset/revert';
 import { DAY_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { LATEST } from '../contract/common.ts';
@@ -90,6 +90,11 @@ export class IncidentsService {
     const { cluster, store } = await this.finder.find(caller, LATEST, { cluster: name, store: query.store });
     const catalog = await this.restorePoints.readCatalog({ cluster, store });
     const period = resolvePeriod(catalog, { since: resolveNowKeyword(query.since) });
+    const selection = { namespaces: query.namespace === undefined ? [] : [query.namespace] };
+    // As with the commands of problems, only operators see the address of a store.
+    const address = hasRole(caller, 'operator')
+      ? await toShareableStoreAddress(this.boot.stores.config(store).url)
+      : 'STORE';
     const { bursts, total } = await withHistory(
       period,
       (snapshot, revision, work) =>
@@ -100,18 +105,14 @@ export class IncidentsService {
         ),
       async (history) => {
         const { releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
-        return listBursts(history).finally(releaseSlot);
+        return listBursts(history, { store: address, cluster }, selection).finally(releaseSlot);
       },
     );
-    // As with the commands of problems, only operators see the address of a store.
-    const address = hasRole(caller, 'operator')
-      ? await toShareableStoreAddress(this.boot.stores.config(store).url)
-      : 'STORE';
     return {
       cluster,
       store,
       until: period.findWriteTime(period.to).toISOString(),
-      items: bursts.map((burst) => toBurstDocument(burst, { store: address, cluster })),
+      items: bursts,
       total,
     };
   }

@@ -1,5 +1,3 @@
-import { homedir } from 'node:os';
-import path from 'node:path';
 import { findNamedSnapshot, readRestorePoints } from '@etcd-kloset/catalog';
 import { type CommandOptions, describeError } from '@etcd-kloset/errors';
 import { viewSnapshot } from '@etcd-kloset/inspect';
@@ -15,8 +13,10 @@ import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import {
   buildUndoCommand,
   findClusterPrefixes,
+  findScopeNamespace,
   hasWrites,
   type History,
+  type IncidentChanges,
   type KubeApi,
   listBursts,
   type Period,
@@ -26,8 +26,9 @@ import {
   resolvePeriod,
   RevertError,
   type RevertOutcome,
-  toBurstDocument,
+  selectScopes,
   withHistory,
+  type WithSource,
   writePlan,
 } from '@etcd-kloset/revert';
 import { MINUTE_MS } from '@etcd-kloset/timing';
@@ -37,6 +38,8 @@ import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
 import { parseDeletionId } from '../options/value-parsers.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { formatTime } from '../output/format.ts';
+import { findRevertedAlerts } from '../revert/find-reverted-alerts.ts';
+import { formatBursts } from '../revert/format-bursts.ts';
 import {
   formatInterruption,
   formatNextStep,
@@ -52,30 +55,29 @@ import { UsageError } from '../usage-error.ts';
 
 type RevertInvocation = Invocation<typeof revertOptions>;
 
+type AlertFinder = (reverted: IncidentChanges, prefixes: readonly string[]) => Promise<string[]>;
+
 const PARTIAL_SUCCESS: ExitCode = 5;
 
 export const revert: Action<typeof revertOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const incident = parseIncident(invocation);
   const listsBursts = options.list === true || (incident === undefined && options.since === undefined);
-  if (listsBursts && isNarrowed(options))
-    throw new UsageError(
-      '--namespace, --kind, --name, --label and --by narrow a revert, not the list.',
-      'Give an incident or --since, without --list.',
-    );
   const api = listsBursts ? undefined : await connect(invocation);
   allowYoungGenerationGrowth();
   try {
     return await withStore(invocation, 'decrypt', async (store, ring) => {
       const { cluster } = await findNamedSnapshot(store, ring, 'latest', options.cluster);
       const catalog = await readRestorePoints(cluster, signal);
+      const resolveAlert = async (id: string): Promise<Period> =>
+        resolveDeletionIncident(
+          catalog,
+          id,
+          ((await readPolicy(cluster)).policy ?? DEFAULT_POLICY).massDeletion,
+        );
       const period =
         typeof incident === 'string'
-          ? resolveDeletionIncident(
-              catalog,
-              incident,
-              ((await readPolicy(cluster)).policy ?? DEFAULT_POLICY).massDeletion,
-            )
+          ? await resolveAlert(incident)
           : resolvePeriod(catalog, incident ?? options);
       [...catalog.warnings, ...period.warnings].forEach(report.warn);
       if (period.startsEarly === true && !listsBursts && options.yes === true && options.dryRun !== true)
@@ -89,39 +91,49 @@ export const revert: Action<typeof revertOptions> = async (invocation) => {
       const latest = catalog.intactSnapshots.at(-1)!;
       const openSnapshot = (id: string) =>
         openNamedSnapshot(store, ring, id, latest.cluster, report.warn, 'look');
+      const withSource: WithSource = async (id, revision, work) => {
+        const snapshot = await openSnapshot(id);
+        // A key that was rotated during the period is attached only to a later snapshot.
+        const withKeys = id === latest.id ? [snapshot] : [snapshot, await openSnapshot(latest.id)];
+        const decryptor = await loadValueDecryptor(withKeys, options.encryptionConfig, signal);
+        return work({ view: await viewSnapshot(snapshot, { revision, signal }), decryptor });
+      };
+      const findAlerts: AlertFinder = (changes, prefixes) =>
+        findRevertedAlerts(cluster, latest.cluster, period, changes, async (id) =>
+          withHistory(await resolveAlert(id), withSource, (history) =>
+            readObjectChanges(history, {
+              prefixes,
+              namespaces: [],
+              kinds: [],
+              names: [],
+              labels: [],
+              authors: [],
+            }),
+          ),
+        );
       const access = { action: 'read', detail: 'revert', revision: period.to } as const;
       return withAccessRecord(cluster, access, report, () =>
-        withHistory(
-          period,
-          async (id, revision, work) => {
-            const snapshot = await openSnapshot(id);
-            // A key that was rotated during the period is attached only to a later snapshot.
-            const withKeys = id === latest.id ? [snapshot] : [snapshot, await openSnapshot(latest.id)];
-            const decryptor = await loadValueDecryptor(withKeys, options.encryptionConfig, signal);
-            return work({ view: await viewSnapshot(snapshot, { revision, signal }), decryptor });
-          },
-          (history) => {
-            if (history.last.view.kubernetesPrefixes.length === 0)
-              throw new RevertError(
-                'revert.nothing',
-                `the backup of ${latest.cluster} has no Kubernetes objects`,
-                {
-                  advice: 'Restore plain keys with `etcd-kloset write-back`.',
-                },
-              );
-            if (!history.hasEveryWrite)
-              report.warn(
-                `the change log does not cover the period, so the states at revisions ${period.from} and ${period.to} are compared`,
-              );
-            return api === undefined
-              ? printBursts(history, invocation)
-              : planAndWrite(api, cluster, history, invocation);
-          },
-        ),
+        withHistory(period, withSource, (history) => {
+          if (history.last.view.kubernetesPrefixes.length === 0)
+            throw new RevertError(
+              'revert.nothing',
+              `the backup of ${latest.cluster} has no Kubernetes objects`,
+              {
+                advice: 'Restore plain keys with `etcd-kloset write-back`.',
+              },
+            );
+          for (const { from, to } of history.gaps)
+            report.warn(
+              `the change log does not cover revisions ${from}..${to}, so the states at both ends are compared`,
+            );
+          return api === undefined
+            ? printBursts(history, invocation)
+            : planAndWrite(api, cluster, history, findAlerts, invocation);
+        }),
       );
     });
   } finally {
-    await api?.close();
+    api?.close();
   }
 };
 
@@ -148,7 +160,14 @@ function parseIncident({
   }
 }
 
-const SELECTORS = ['namespace', 'kind', 'name', 'label', 'by'] as const;
+const SELECTORS = ['scope', 'namespace', 'kind', 'name', 'label', 'by'] as const;
+
+function toSelection({ scope, namespace, kind, name, label, by }: RevertInvocation['options']) {
+  return { scopes: scope, namespaces: namespace, kinds: kind, names: name, labels: label, authors: by };
+}
+
+const NEWER_MISTAKE_ADVICE =
+  'If the mistake is newer, wait for continuous backup to store it. Without a follower, run `etcd-kloset backup`.';
 
 function isNarrowed(options: RevertInvocation['options']): boolean {
   return SELECTORS.some((name) => options[name].length > 0);
@@ -163,17 +182,19 @@ function adviseOnEmptyIncident(options: RevertInvocation['options'], { endOfBack
       ? []
       : [`Check the selection, because no change matches ${selectors.join(' ')}.`]),
     'Objects that controllers recreate are left out.',
-    ...(endOfBackup === undefined
-      ? []
-      : ['If the mistake is newer than the backup, run `etcd-kloset backup` first.']),
+    ...(endOfBackup === undefined ? [] : [NEWER_MISTAKE_ADVICE]),
   ].join(' ');
 }
 
-/** The client library is large, so it is loaded only when the cluster is needed. */
-async function connect({ options, environment, signal }: RevertInvocation): Promise<KubeApi> {
+/** The connection's code is loaded only when the cluster is needed. */
+async function connect({
+  options: { kubeconfig, context },
+  environment,
+  ask,
+  signal,
+}: RevertInvocation): Promise<KubeApi> {
   const { connectToCluster } = await import('@etcd-kloset/revert/connect');
-  const kubeconfig = options.kubeconfig ?? path.join(environment['HOME'] ?? homedir(), '.kube', 'config');
-  return connectToCluster({ kubeconfig, context: options.context, signal });
+  return connectToCluster({ kubeconfig, context, environment, canPrompt: ask !== undefined, signal });
 }
 
 /** The options that a printed command needs to reach the same store and cluster. */
@@ -194,20 +215,22 @@ function copyLocationOptions({ options, sourceOf }: RevertInvocation): CommandOp
 }
 
 async function printBursts(history: History, invocation: RevertInvocation): Promise<ExitCode> {
-  const { report } = invocation;
-  const { from, to, findWriteTime } = history.period;
-  const { bursts, total } = await listBursts(history);
-  const documents = bursts.map((burst) => toBurstDocument(burst, copyLocationOptions(invocation)));
-  const periodText = `between ${formatTime(findWriteTime(from).toISOString())} and ${formatTime(findWriteTime(to).toISOString())}`;
+  const { options, report } = invocation;
+  const { from, to, ranges, findWriteTime } = history.period;
+  const { bursts, total } = await listBursts(history, copyLocationOptions(invocation), toSelection(options));
+  const formatWriteTime = (revision: number): string => formatTime(findWriteTime(revision).toISOString());
+  const changesText = `${isNarrowed(options) ? 'selected ' : ''}changes between ${formatWriteTime(from)} and ${formatWriteTime(to)}`;
   report.note(
     total === 0
-      ? `the backup has no changes ${periodText}. --list --since TIME shows another period`
-      : `the ${total > bursts.length ? `${bursts.length} largest of ${total} ` : ''}bursts of changes ${periodText}:`,
+      ? `the backup has no ${changesText}. --list --since TIME shows another period`
+      : `the ${total > bursts.length ? `newest ${bursts.length} of ${total} ` : ''}${changesText}:`,
   );
-  // --json: when it lists bursts
-  report.answer({ bursts: documents }, () =>
-    documents.map(({ time, summary, command }) => `${formatTime(time)}  ${summary}\n  ${command}`).join('\n'),
-  );
+  const until = findWriteTime(ranges.at(-1)!.to).toISOString();
+  // --json: when it lists the changes
+  report.answer({ bursts, total, until }, () => formatBursts(bursts));
+  if (total > bursts.length)
+    report.note('--until TIME shows older changes, and -n, --kind and --name narrow the list.');
+  report.note(`The backup reaches until ${formatTime(until)}. ${NEWER_MISTAKE_ADVICE}`);
   if (total > 0)
     report.note('Next: run the command below the mistake. It shows a plan, and asks before it writes.');
   return 0;
@@ -217,18 +240,30 @@ async function planAndWrite(
   api: KubeApi,
   cluster: Cluster,
   history: History,
+  findAlerts: AlertFinder,
   invocation: RevertInvocation,
 ): Promise<ExitCode> {
   const { options, report, signal } = invocation;
   const { period } = history;
-  const incidentChanges = await readObjectChanges(history, {
-    prefixes: await findClusterPrefixes(history, api, options.namespace),
-    namespaces: options.namespace,
-    kinds: options.kind,
-    names: options.name,
-    labels: options.label,
-    authors: options.by,
+  const namespaces = [
+    ...options.namespace,
+    ...options.scope.flatMap((scope) => findScopeNamespace(scope) ?? []),
+  ];
+  const prefixes = await findClusterPrefixes(history, api, namespaces);
+  const inScope = options.scope.length === 0 ? undefined : await selectScopes(history, api, options.scope);
+  const stored = await readObjectChanges(history, {
+    ...toSelection(options),
+    prefixes,
+    keysInScope: inScope?.keys,
   });
+  const plannedKeys = new Set(stored.changes.map(({ key }) => key));
+  const incidentChanges = {
+    ...stored,
+    unreadable: [
+      ...stored.unreadable,
+      ...(inScope?.beyondPeriod.filter(({ key }) => !plannedKeys.has(key)) ?? []),
+    ],
+  };
   if (incidentChanges.changes.length + incidentChanges.unreadable.length === 0)
     throw new RevertError(
       'revert.nothing',
@@ -246,10 +281,12 @@ async function planAndWrite(
     period,
     incidentChanges,
     plan,
+    showsDiff: options.diff === true,
+    reportsKeptObjects: inScope !== undefined,
     isTerminal: report.isTerminal,
     hasEncryptionConfig: options.encryptionConfig.length > 0,
   };
-  if (period.endOfBackup !== undefined && options.until === undefined)
+  if (period.endOfBackup !== undefined && options.until === undefined && inScope === undefined)
     report.warn(
       `the backup ends at ${formatTime(period.endOfBackup.toISOString())}. If the mistake went on after that, this plan lacks the rest`,
     );
@@ -273,13 +310,22 @@ async function planAndWrite(
     result = { ...result, outcome, undoCommand: toUndoCommand(outcome.writes) };
   }
   const isComplete = listRemaining(result).length === 0;
-  const closesIncident = !isDryRun && isComplete && period.deletions !== undefined && !isNarrowed(options);
   // The cluster is repaired even if the store is read-only, so a failure to record that is only a warning.
-  if (closesIncident)
-    await confirmIncidents(cluster, invocation.arguments).then(
-      () => report.note('the incident is closed'),
-      (error: unknown) => report.warn(`the incident could not be closed: ${describeError(error)}`),
-    );
+  try {
+    const isWholeAlert = period.deletions !== undefined && !isNarrowed(options);
+    const ids =
+      isDryRun || !isComplete
+        ? []
+        : isWholeAlert
+          ? invocation.arguments
+          : await findAlerts(incidentChanges, prefixes);
+    if (ids.length > 0) {
+      await confirmIncidents(cluster, ids);
+      report.note('the incident is closed');
+    }
+  } catch (error) {
+    report.warn(`the incident could not be closed: ${describeError(error)}`);
+  }
   // --json: for a plan or a revert
   report.answer(toRevertDocument(result), () =>
     result.outcome === undefined ? formatPlan(result) : formatOutcome(result),

@@ -7,7 +7,7 @@ import {
   outputOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { duration, pastTime } from '../options/value-parsers.ts';
+import { duration, parseScope, pastTime } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { manifestOptions, objectOptions } from './get.ts';
 
@@ -25,7 +25,13 @@ export const revertOptions = {
   until: valueOption('TIME', 'the end of the period (default: the newest stored write)', pastTime, {
     commandLineOnly: true,
   }),
-  list: flagOption('only list the bursts of changes in the period', { commandLineOnly: true }),
+  list: flagOption('only list the changes in the period', { commandLineOnly: true }),
+  scope: listOption(
+    'SCOPE',
+    'only the objects of helm/NAMESPACE/RELEASE, argocd/APP or flux/NAMESPACE/NAME, or the remaining ones of namespace/NAME or cluster/KIND',
+    parseScope,
+    LIST,
+  ),
   namespace: listOption('NAME', 'only the objects of these namespaces', undefined, { ...LIST, letter: 'n' }),
   ...selectionOptions,
   name: listOption('NAME', 'only objects with these names', undefined, LIST),
@@ -39,6 +45,7 @@ export const revertOptions = {
   deleteCreated: confirmationFlag('delete the objects that the incident created'),
   ...manifestOptions,
   dryRun: flagOption('only show the plan'),
+  diff: flagOption('show the full differences in the plan, without secret values', { commandLineOnly: true }),
   yes: confirmationFlag('do not ask for confirmation'),
   wait: valueOption(
     'DURATION',
@@ -66,11 +73,13 @@ export const revertOptions = {
 export const revert = defineCommand({
   name: 'revert',
   about: 'reverse a mistake in a live Kubernetes cluster, and keep what happened afterwards',
-  details: `Without an incident or --since, it lists the largest bursts of changes in the last hour of the backup.
+  details: `Without an incident or --since, it lists the changes in the last hour of the backup, each with the command
+that reverts it. The selectors narrow the list too.
 
 Deleted objects return, and changed fields get their old values. It shows its plan, asks for confirmation,
-and writes through the API server with your kubeconfig. A second run finishes an interrupted one. The exit
-code is 5 if something could not be restored, or would not be with --dry-run. Needs the owner key.`,
+and writes through the API server with your kubeconfig. A second run finishes an interrupted one. At the end
+it reads the objects again. The exit code is 5 if one differs from the plan or could not be restored, or
+would not be with --dry-run. Needs the owner key.`,
   arguments: [
     {
       name: '[INCIDENT]',
@@ -80,7 +89,7 @@ code is 5 if something could not be restored, or would not be with --dry-run. Ne
   ],
   options: revertOptions,
   examples: [
-    { what: 'list the recent bursts of changes', line: 'revert --store /srv/backups/etcd --key-file me.key' },
+    { what: 'list the recent changes', line: 'revert --store /srv/backups/etcd --key-file me.key' },
     {
       what: 'see what reverting the last ten minutes in two namespaces would do',
       line: "revert --since '10m ago' -n shop,blog --dry-run --store /srv/backups/etcd --key-file me.key",

@@ -90,6 +90,14 @@ export function parseStoreId(text: string): string {
   return id;
 }
 
+export function parseScope(text: string): string {
+  if (!/^((helm|flux)\/[^/]+|argocd|namespace|cluster)\/[^/]+$/.test(text))
+    throw new Error(
+      'is not helm/NAMESPACE/RELEASE, argocd/APP, flux/NAMESPACE/NAME, namespace/NAME or cluster/KIND',
+    );
+  return text;
+}
+
 export function parseDeletionId(text: string): string {
   if (!/^deletion\/[\dT:-]{16}\/\d+\/\d+#\d+(?:#most)?$/.test(text))
     throw new Error('is not the id of a mass deletion, as its message prints it');

@@ -1,5 +1,7 @@
-import { type ObjectKey } from '@etcd-kloset/kubernetes';
+import { type ReadValue } from '@etcd-kloset/inspect';
+import { getStringAtPath, type JsonObject, type ObjectKey } from '@etcd-kloset/kubernetes';
 import {
+  compareStep,
   describeStep,
   formatObjectName,
   hasWrites,
@@ -13,6 +15,7 @@ import {
 } from '@etcd-kloset/revert';
 import { formatCount, formatCountWithNoun, formatTime } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
+import { diffValueLines } from '../output/value-diff.ts';
 
 export interface Revert {
   readonly api: Pick<KubeApi, 'server' | 'context'>;
@@ -22,6 +25,9 @@ export interface Revert {
   /** Absent until the plan has been carried out. */
   readonly outcome?: RevertOutcome | undefined;
   readonly undoCommand?: string | undefined;
+  readonly showsDiff: boolean;
+  /** A scope is reverted as a whole, so an object that the incident created and that stays is a difference. */
+  readonly reportsKeptObjects: boolean;
   /** A terminal gets each reason once, and a pipe gets one line for each object. */
   readonly isTerminal: boolean;
   readonly hasEncryptionConfig: boolean;
@@ -65,7 +71,16 @@ function listNotRestored(revert: Revert): RemainingItem[] {
     ...revert.plan.steps.flatMap(({ change, problems }) =>
       problems.map((reason) => toItem(change.place, reason)),
     ),
+    ...revert.plan.steps
+      .filter(({ action }) => action === 'keep' && revert.reportsKeptObjects)
+      .map(({ change }) =>
+        toItem(
+          change.place,
+          'It did not exist at the start of the period. If it is part of the mistake, --delete-created deletes it.',
+        ),
+      ),
     ...listWriteProblems(revert, false),
+    ...Array.from(revert.outcome?.differences ?? [], ([{ place }, reason]) => toItem(place, reason)),
   ];
 }
 
@@ -89,6 +104,24 @@ function formatCounts(
   const count = (...actions: Step['action'][]): string =>
     formatCount(steps.filter(({ action }) => actions.includes(action)).length);
   return `${count('create')} ${words[0]}, ${count('update', 'finish')} ${words[1]}, ${count('delete')} ${words[2]}`;
+}
+
+function toReadValue(object: JsonObject): ReadValue {
+  const [apiVersion, kind] = [getStringAtPath(object, 'apiVersion'), getStringAtPath(object, 'kind')];
+  return {
+    bytes: new Uint8Array(),
+    content: { is: 'object', object: { apiVersion, kind, object, encoding: 'json', unknownFields: [] } },
+  };
+}
+
+/** The lines that start with a minus are live now, and those with a plus are written. */
+function formatDiff(step: Step): string[] {
+  const [live, intended] = compareStep(step).map((object) => object && toReadValue(object));
+  return [
+    `${ACTIONS[step.action]} ${formatObjectName(step.change.place)}`,
+    ...diffValueLines(live, intended),
+    '',
+  ];
 }
 
 export function formatPlan(revert: Revert): string {
@@ -121,6 +154,7 @@ export function formatPlan(revert: Revert): string {
     ...(rows.length === 0
       ? []
       : [formatTable([{ title: 'ACTION' }, { title: 'OBJECT' }, { title: 'DETAILS' }], rows)]),
+    ...(revert.showsDiff ? ['', ...plan.steps.filter(isWrite).flatMap(formatDiff)] : []),
     `${formatCounts(plan.steps, ['to restore', 'to revert', 'to delete'])}; ${formatCount(revertedCount)} already as before, ${formatCount(incidentChanges.routineCount)} left to controllers`,
     ...formatRemaining('Will not be reverted:', listNotRestored(revert), revert),
   ].join('\n');
@@ -175,6 +209,7 @@ export function toRevertDocument(revert: Revert) {
       change: step.change.type,
       action: ACTIONS[step.action],
       details: describeStep(step, plan),
+      diff: revert.showsDiff && isWrite(step) ? formatDiff(step).slice(1, -1) : undefined,
       written: isWrite(step) && outcome?.written.has(step.change) === true,
     })),
     retainedVolumes: plan.volumesToRetain.map(({ name }) => name),

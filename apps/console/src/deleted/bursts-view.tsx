@@ -1,5 +1,6 @@
 import { bodyOf, type components } from '@etcd-kloset/client';
-import { NativeSelect, Stack, Text } from '@mantine/core';
+import { Group, NativeSelect, Stack, Text, TextInput } from '@mantine/core';
+import { useDebouncedValue } from '@mantine/hooks';
 import { useQuery } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
 import { type Cluster } from '../api/clusters.ts';
@@ -20,12 +21,14 @@ const PERIODS = [
   { value: '24h ago', label: 'Last 24 hours' },
 ];
 
-/** The bursts of changes that `etcd-kloset revert` lists, each with its objects and its command. */
+/** The changes that `etcd-kloset revert` lists, each with its objects and its command. */
 export default function BurstsView({ cluster }: { readonly cluster: Cluster }) {
   const { name, store } = cluster;
   const { canBrowse } = useStorePermissions(cluster);
   const { get: getUrlParameter, set: setUrlParameters } = useUrlFilters();
-  const query = { store, since: getUrlParameter('since') || undefined };
+  const namespaceText = getUrlParameter('namespace');
+  const [namespace] = useDebouncedValue(namespaceText.trim(), 400);
+  const query = { store, since: getUrlParameter('since') || undefined, namespace: namespace || undefined };
   const burstsQuery = useQuery({
     queryKey: ['bursts', name, query],
     queryFn: ({ signal }) =>
@@ -48,13 +51,22 @@ export default function BurstsView({ cluster }: { readonly cluster: Cluster }) {
     );
   return (
     <Stack gap="md">
-      <NativeSelect
-        label="Time range"
-        value={query.since ?? ''}
-        onChange={(event) => setUrlParameters({ since: event.currentTarget.value || null })}
-        data={PERIODS}
-        w={{ base: '100%', xs: 280 }}
-      />
+      <Group align="end">
+        <NativeSelect
+          label="Time range"
+          value={query.since ?? ''}
+          onChange={(event) => setUrlParameters({ since: event.currentTarget.value || null })}
+          data={PERIODS}
+          w={{ base: '100%', xs: 280 }}
+        />
+        <TextInput
+          label="Namespace"
+          placeholder="All"
+          value={namespaceText}
+          onChange={(event) => setUrlParameters({ namespace: event.currentTarget.value || null })}
+          w={{ base: '100%', xs: 280 }}
+        />
+      </Group>
       <QueryResult query={burstsQuery}>{(bursts) => <BurstList bursts={bursts} />}</QueryResult>
     </Stack>
   );
@@ -67,14 +79,16 @@ function BurstList({ bursts: { items, total, until } }: { readonly bursts: Burst
     <>
       <Text size="sm" c="dimmed" role="status">
         {total > items.length &&
-          `These are the ${formatCount(items.length)} largest of ${formatCount(total)} bursts. `}
+          `These are the newest ${formatCount(items.length)} of ${formatCount(total)} changes. `}
         {coverageText} Run a command with the owner key and your kubeconfig. It shows a plan before it writes.
       </Text>
-      {items.toReversed().map(({ time, summary, command, objects, changes }, index) => (
+      {items.toReversed().map(({ time, namespaces, manager, summary, command, objects, changes }, index) => (
         <Finding
           key={index}
           tone="none"
-          title={formatTime(time)}
+          title={escapeInvisibleCharacters(
+            [formatTime(time), namespaces.join(', '), manager].filter(Boolean).join(' · '),
+          )}
           message={escapeInvisibleCharacters(summary)}
         >
           <Stack gap="xs" w="100%">

@@ -36,7 +36,12 @@ export { isNoisyResource, withoutManagedFields, withoutNoise } from './objects/n
 export { type KnownTypes } from './objects/served-version.ts';
 export { listEtcdKeysForKubectlName } from './keys/resolve-object-name.ts';
 export { type ObjectKey, parseObjectKey } from './keys/parse-object-key.ts';
-export { listBuiltInResources, parseResourceFromCrd, type Resource } from './keys/resources.ts';
+export {
+  isBuiltInKind,
+  listBuiltInResources,
+  parseResourceFromCrd,
+  type Resource,
+} from './keys/resources.ts';
 export type {
   EtcdAccess,
   FillVolumeTask,

@@ -235,7 +235,7 @@ export interface paths {
     };
     /**
      * List the bursts of changes to Kubernetes objects, with the commands that revert them
-     * @description The result names objects and fields, but has no values. Status updates and routine kinds are left out.
+     * @description A burst is one action in one application or namespace, such as a deployment. The result names objects and fields, but has no values. Status updates and routine kinds are left out.
      *
      *     Needs the role `reader`.
      */
@@ -1559,9 +1559,12 @@ export interface components {
       command: string;
       /** @description The last revision before the burst. */
       from: number;
-      /** @description The field manager. Kubernetes does not record who deleted an object. */
+      /** @description The first field manager. Kubernetes does not record who deleted an object. */
       manager?: string;
+      namespaces: string[];
       objects: number;
+      /** @description The application, namespace or cluster-wide kind, as `revert --scope` takes it. */
+      scope: string;
       summary: string;
       /**
        * Format: date-time
@@ -1572,7 +1575,7 @@ export interface components {
     };
     BurstChange: {
       /** @enum {string} */
-      change: 'created' | 'changed' | 'deleted';
+      change: 'created' | 'changed' | 'replaced' | 'deleted';
       fields: string[];
       object: string;
     };
@@ -1582,7 +1585,7 @@ export interface components {
        * @example prod-1
        */
       cluster: string;
-      /** @description The 20 largest bursts, oldest first. */
+      /** @description The 50 newest bursts, oldest first. */
       items: components['schemas']['Burst'][];
       /**
        * @description The name of a store in the configuration.
@@ -9304,6 +9307,8 @@ export interface operations {
   searchBursts: {
     parameters: {
       query?: {
+        /** @description Only the bursts that wrote to this namespace. */
+        namespace?: string;
         /** @description The start of the period. Default: an hour before the newest stored write. */
         since?: string;
         /** @description The store to use if several have the snapshot. Default: the first reachable one in the configuration. */

@@ -301,10 +301,14 @@ const burstSchema = z
     time,
     from: revision.meta({ description: 'The last revision before the burst.' }),
     to: revision,
+    scope: z.string().meta({
+      description: 'The application, namespace or cluster-wide kind, as `revert --scope` takes it.',
+    }),
+    namespaces: z.array(z.string()),
     manager: z
       .string()
       .optional()
-      .meta({ description: 'The field manager. Kubernetes does not record who deleted an object.' }),
+      .meta({ description: 'The first field manager. Kubernetes does not record who deleted an object.' }),
     summary: z.string(),
     command: z.string().meta({ description: 'The command that reverts the burst.' }),
     objects: count,
@@ -313,7 +317,7 @@ const burstSchema = z
         z
           .object({
             object: z.string(),
-            change: z.enum(['created', 'changed', 'deleted']),
+            change: z.enum(['created', 'changed', 'replaced', 'deleted']),
             fields: z.array(z.string()),
           })
           .meta({ id: 'BurstChange' }),
@@ -327,7 +331,7 @@ const burstsSchema = z
     cluster,
     store,
     until: time.meta({ description: 'The time of the newest stored write.' }),
-    items: z.array(burstSchema).meta({ description: 'The 20 largest bursts, oldest first.' }),
+    items: z.array(burstSchema).meta({ description: 'The 50 newest bursts, oldest first.' }),
     total: count,
   })
   .meta({ id: 'Bursts' });
@@ -339,7 +343,7 @@ export const searchBursts = defineRoute({
   tag,
   summary: 'List the bursts of changes to Kubernetes objects, with the commands that revert them',
   description:
-    'The result names objects and fields, but has no values. Status updates and routine kinds are left out.',
+    'A burst is one action in one application or namespace, such as a deployment. The result names objects and fields, but has no values. Status updates and routine kinds are left out.',
   role: 'reader',
   audit: READS_KEYS,
   params: clusterParams,
@@ -348,6 +352,12 @@ export const searchBursts = defineRoute({
     since: optionalTimeSchema().meta({
       description: 'The start of the period. Default: an hour before the newest stored write.',
     }),
+    namespace: z
+      .string()
+      .min(1)
+      .max(253)
+      .optional()
+      .meta({ description: 'Only the bursts that wrote to this namespace.' }),
   }),
   answers: { 200: { description: 'The bursts.', schema: burstsSchema } },
   problems: READ_PROBLEMS,

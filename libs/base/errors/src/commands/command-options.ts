@@ -81,9 +81,9 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'time' | 'attachPreset' | 'attachRoot' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'revert':
-    & Flags<'list' | 'overwriteConflicts' | 'deleteCreated' | 'dryRun' | 'yes' | 'cache' | 'json' | 'quiet'>
+    & Flags<'list' | 'overwriteConflicts' | 'deleteCreated' | 'dryRun' | 'diff' | 'yes' | 'cache' | 'json' | 'quiet'>
     & Values<'since' | 'until' | 'wait' | 'kubeconfig' | 'context' | 'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'namespace' | 'kind' | 'label' | 'name' | 'by' | 'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
+    & Lists<'scope' | 'namespace' | 'kind' | 'label' | 'name' | 'by' | 'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'restore':
     & Flags<'allowRetiredKeys' | 'prefix' | 'markCompacted' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>

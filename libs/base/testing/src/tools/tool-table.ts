@@ -176,6 +176,27 @@ export const TOOLS = {
     ],
     howToGetIt: 'Put helm 3.14 or a later 3 on PATH, or install micromamba or Go.',
   },
+  // Writes the objects of a release with server-side apply, unlike Helm 3.
+  'helm-4': {
+    programs: ['helm'],
+    sources: [
+      { kind: 'path', version: { args: ['version', '--short'], pattern: /^v4\./ } },
+      { kind: 'conda', package: 'kubernetes-helm=4.2.0' },
+    ],
+    howToGetIt: 'Put helm 4 on PATH, or install micromamba.',
+  },
+  // An operator that creates its workloads once, and needs no kubelet to run.
+  'dask-operator': {
+    programs: ['python'],
+    sources: [
+      {
+        kind: 'pip',
+        requirements: path.join(getVersionPinFolder('dask-operator'), 'requirements.txt'),
+        modules: {},
+      },
+    ],
+    howToGetIt: 'Install Python 3.11 or later with its module venv (Debian: apt-get install python3-venv).',
+  },
   // Checks the Prometheus rules and runs the alert tests.
   promtool: {
     programs: ['promtool'],

@@ -10,6 +10,7 @@ import {
   isKind,
   isTerminating,
   toContent,
+  withFields,
 } from '../objects/object-fields.ts';
 
 export type ChangeType = 'created' | 'changed' | 'deleted';
@@ -57,8 +58,13 @@ export function isRoutineChange(type: ChangeType, place: ObjectKey, object: Json
     getAtPath(object, 'spec', 'ttlSecondsAfterFinished') !== undefined
   )
     return true;
-  const component = findRecreatingComponent(object);
-  if (component === undefined) return isRoutineKind(place) && !MANUAL_KINDS.has(place.resource);
+  // Kubernetes' own controllers recreate only these kinds. An operator may never notice that its object is missing.
+  const component = findRecreatingComponent(
+    isRoutineKind(place) || place.resource === 'resourceclaims'
+      ? object
+      : withFields(object, 'metadata', { ownerReferences: [] }),
+  );
+  if (component === undefined) return isAlwaysRoutineKind(place);
   // A kubelet registers its Node without the custom labels, and the API server creates its defaults only when it starts.
   return (
     isRoutineKind(place) || (type !== 'changed' && component !== 'the API server' && !isKind(object, 'Node'))
@@ -71,3 +77,7 @@ export function isRoutineKind({ resource, group = '' }: ObjectKey): boolean {
 
 /** Objects of these routine kinds count if no controller recreates them. */
 const MANUAL_KINDS = new Set(['pods', 'jobs', 'replicasets', 'endpoints', 'endpointslices']);
+
+export function isAlwaysRoutineKind(place: ObjectKey): boolean {
+  return isRoutineKind(place) && !MANUAL_KINDS.has(place.resource);
+}

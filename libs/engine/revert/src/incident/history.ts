@@ -6,7 +6,6 @@ import {
   type KeyView,
   listEntriesWithPrefix,
 } from '@etcd-kloset/inspect';
-import { planReplay } from '@etcd-kloset/kloset';
 import {
   isNoisyResource,
   type JsonObject,
@@ -14,8 +13,10 @@ import {
   parseObjectKey,
   type ValueDecryptor,
 } from '@etcd-kloset/kubernetes';
+import { MINUTE_MS } from '@etcd-kloset/timing';
 import { isRoutineKind } from './classify-change.ts';
 import { MAX_PAUSE_MS, type Period } from './period.ts';
+import { planSpans, type RevisionSpan } from './spans.ts';
 
 interface Source {
   readonly view: KeyView;
@@ -37,15 +38,17 @@ export interface KeyHistory {
 
 export interface History {
   readonly period: Period;
-  /** The state at the end of the period. */
+  /** The writes are read for a little longer than the period, to show where the actions at its ends begin and end. */
+  readonly extent: RevisionSpan;
+  /** The state at the end of the extent. */
   readonly last: Source;
-  /** False if only the states at both ends of the period are known. */
-  readonly hasEveryWrite: boolean;
+  /** The parts of the period of which only the states at both ends are known. */
+  readonly gaps: readonly RevisionSpan[];
   readonly keys: readonly KeyHistory[];
 }
 
 /** Lends a view of a snapshot at a revision to `work`. */
-type WithSource = <Result>(
+export type WithSource = <Result>(
   snapshot: string,
   revision: number,
   work: (source: Source) => Promise<Result>,
@@ -54,56 +57,96 @@ type WithSource = <Result>(
 /** The API server keeps these keys for itself. */
 const INTERNAL_RESOURCES = new Set(['ranges', 'rangeallocations', 'ipaddresses']);
 
-/** Replays the change log if it covers the period, and otherwise compares the states at its ends. */
+/** @returns undefined for a key that no revert reads or writes */
+function findPlace(key: string, { kubernetesPrefixes }: KeyView): ObjectKey | undefined {
+  const place = parseObjectKey(key, kubernetesPrefixes);
+  const isObject =
+    place?.name !== undefined && !isNoisyResource(place) && !INTERNAL_RESOURCES.has(place.resource);
+  return isObject ? place : undefined;
+}
+
+const LEAD_MS = MINUTE_MS;
+
+/** Reads every write that the backup has, and compares the states at both ends of each gap. */
 export async function withHistory<Result>(
   period: Period,
   withSource: WithSource,
   work: (history: History) => Promise<Result>,
 ): Promise<Result> {
-  const { from, to, ranges } = period;
-  const { snapshots, timeline } = ranges.find((range) => range.from <= from && from <= range.to)!;
-  const firstBase = chooseBaseSnapshot(ranges, from)!;
-  // A snapshot from before the period also has the versions from before an object was marked for deletion.
-  const basesWithStart = snapshots.filter((each) => each.compactRevision <= from && from <= each.revision);
-  const replayBase = [snapshots.findLast(({ revision }) => revision < from), ...basesWithStart].find(
-    (base) => base !== undefined && planReplay(base, to, timeline.segments).reachedRevision >= to,
-  );
-  return withSource((replayBase ?? chooseBaseSnapshot(ranges, to)!).id, to, async (last) => {
-    const findPlace = (key: string): ObjectKey | undefined => {
-      const place = parseObjectKey(key, last.view.kubernetesPrefixes);
-      const isObject =
-        place?.name !== undefined && !isNoisyResource(place) && !INTERNAL_RESOURCES.has(place.resource);
-      return isObject ? place : undefined;
-    };
-    const toHistory = (
-      hasEveryWrite: boolean,
-      versionsByKey: Iterable<readonly [string, Version[]]>,
-    ): History => ({
-      period,
-      last,
-      hasEveryWrite,
-      keys: [...versionsByKey].flatMap(([key, versions]) => {
-        const place = findPlace(key);
+  const { ranges, findWriteTime, findRevisionAt } = period;
+  const limit = findRevisionAt(new Date(+findWriteTime(period.to) + MAX_PAUSE_MS));
+  const spans = planSpans(ranges, period, Math.max(period.to, limit));
+  const { base, hasEveryWrite } = spans[0]!;
+  const lead = Math.max(base.compactRevision, findRevisionAt(new Date(+period.start - LEAD_MS)));
+  const extent = { from: hasEveryWrite ? Math.min(lead, period.from) : period.from, to: spans.at(-1)!.to };
+  const versionsByKey = new Map<string, Version[]>();
+  const readSpans = (index: number, previous?: Source): Promise<Result> => {
+    const span = spans[index]!;
+    return withSource(span.base.id, span.to, async (last) => {
+      const from = index === 0 ? extent.from : span.from;
+      const ofSpan = span.hasEveryWrite
+        ? await listVersions(last, from)
+        : await compareStates(previous!, last);
+      for (const [key, versions] of ofSpan) {
+        const earlier = versionsByKey.get(key);
+        versionsByKey.set(
+          key,
+          earlier?.concat(versions.filter(({ revision }) => revision > from)) ?? versions,
+        );
+      }
+      if (index + 1 < spans.length) return readSpans(index + 1, last);
+      const keys = [...versionsByKey].flatMap(([key, versions]) => {
+        const place = findPlace(key, last.view);
         return place === undefined ? [] : { key, place, versions };
-      }),
+      });
+      const gaps = spans.filter((each) => !each.hasEveryWrite).map(({ from, to }) => ({ from, to }));
+      return work(endAlertAtLastDeletion({ period, extent, last, gaps, keys }));
     });
-    if (replayBase === undefined)
-      return withSource(firstBase.id, from, async (first) =>
-        work(toHistory(false, await compareStates(first, last))),
-      );
-    const versionLists = await last.view.listVersionsOfChangedKeys!(
-      from,
-      (key) => findPlace(key) !== undefined,
-    );
-    const versionsByKey = versionLists.map((entries): [string, Version[]] => [
-      entries[0]!.latin1Key,
-      entries.map((entry) => ({
-        revision: entry.modRevision,
-        value: entry.isDeleted ? undefined : { entry, source: last },
-      })),
-    ]);
-    return work(endAlertAtLastDeletion(toHistory(true, versionsByKey)));
-  });
+  };
+  return hasEveryWrite
+    ? readSpans(0)
+    : withSource(chooseBaseSnapshot(ranges, period.from)!.id, period.from, (first) => readSpans(0, first));
+}
+
+async function listVersions(source: Source, afterRevision: number): Promise<[string, Version[]][]> {
+  const { view } = source;
+  const versionLists = await view.listVersionsOfChangedKeys!(
+    afterRevision,
+    (key) => findPlace(key, view) !== undefined,
+  );
+  return versionLists.map((entries) => [
+    entries[0]!.latin1Key,
+    entries.map((entry) => ({
+      revision: entry.modRevision,
+      value: entry.isDeleted ? undefined : { entry, source },
+    })),
+  ]);
+}
+
+/** Lists the objects that have not changed during the history too. It reads no values. */
+export async function listAllKeys(
+  { keys, last }: History,
+  isWanted: (place: ObjectKey) => boolean,
+): Promise<KeyHistory[]> {
+  const changedKeys = new Set(keys.map(({ key }) => key));
+  const histories = keys.filter(({ place }) => isWanted(place));
+  for await (const entries of last.view.entries()) {
+    for (const entry of entries) {
+      const key = entry.latin1Key;
+      const place = changedKeys.has(key) ? undefined : findPlace(key, last.view);
+      if (place !== undefined && isWanted(place))
+        histories.push({
+          key,
+          place,
+          versions: [{ revision: entry.modRevision, value: { entry, source: last } }],
+        });
+    }
+  }
+  return histories;
+}
+
+export function findVersionAt({ versions }: KeyHistory, revision: number): Version | undefined {
+  return versions.findLast((version) => version.revision <= revision);
 }
 
 /** An alert does not count Jobs, pods and objects that stay terminating, which the same command may have deleted last. */
@@ -111,11 +154,19 @@ const ALERT_MARGIN_MS = 3000;
 
 /** An alert knows its minutes, but its last revision only roughly, so the end of its incident is taken from the writes. */
 export function endAlertAtLastDeletion(history: History): History {
-  const { period, keys } = history;
+  const { period, keys, gaps } = history;
   const { deletions, findWriteTime, endOfBackup } = period;
-  if (deletions === undefined) return history;
+  if (deletions === undefined || gaps.length > 0) return history;
   const findLastRevision = (ofKeys: readonly KeyHistory[], matches: (version: Version) => boolean): number =>
-    ofKeys.reduce((last, { versions }) => Math.max(last, versions.findLast(matches)?.revision ?? 0), 0);
+    ofKeys
+      .flatMap(({ versions }) => versions)
+      .reduce(
+        (last, version) =>
+          version.revision > last && version.revision <= period.to && matches(version)
+            ? version.revision
+            : last,
+        0,
+      );
   const lastDeletion = findLastRevision(
     keys.filter(
       ({ place }) =>
@@ -131,13 +182,7 @@ export function endAlertAtLastDeletion(history: History): History {
     ({ revision }) => revision > period.from && +findWriteTime(revision) <= endMs,
   );
   const mayContinue = endOfBackup !== undefined && +endOfBackup - +findWriteTime(to) <= MAX_PAUSE_MS;
-  return {
-    ...history,
-    period: { ...period, to, endOfBackup: mayContinue ? endOfBackup : undefined },
-    keys: keys
-      .map((key) => ({ ...key, versions: key.versions.filter(({ revision }) => revision <= to) }))
-      .filter(({ versions }) => versions.some(({ revision }) => revision > period.from)),
-  };
+  return { ...history, period: { ...period, to, endOfBackup: mayContinue ? endOfBackup : undefined } };
 }
 
 async function compareStates(first: Source, last: Source): Promise<Map<string, Version[]>> {

@@ -7,9 +7,19 @@ import {
   type ObjectKey,
   parseResourceFromCrd,
 } from '@etcd-kloset/kubernetes';
-import { isKind, isMarkedForDeletion, isTerminating } from '../objects/object-fields.ts';
+import {
+  formatContainerId,
+  getNamespace,
+  isContainer,
+  isKind,
+  isMarkedForDeletion,
+  isTerminating,
+  listContainerIds,
+} from '../objects/object-fields.ts';
+import { addCascades } from './cascades.ts';
 import { type ChangeType, classifyChange, isRoutineChange } from './classify-change.ts';
 import {
+  findVersionAt,
   type History,
   iterateBatches,
   type KeyHistory,
@@ -18,7 +28,7 @@ import {
   type Version,
 } from './history.ts';
 import { type Period } from './period.ts';
-import { isolateWrites, listVersionsOfPeriod, listWrites } from './writes.ts';
+import { isolateWrites, listVersionsOfSpan, listWrites } from './writes.ts';
 
 export interface ObjectChange {
   readonly key: string;
@@ -43,8 +53,14 @@ export interface IncidentChanges {
   readonly routineCount: number;
 }
 
+export interface FoundChanges {
+  readonly changes: ObjectChange[];
+  readonly unreadable: IncidentChanges['unreadable'][number][];
+  readonly routine: Pick<ObjectChange, 'key' | 'place'>[];
+}
+
 /** An empty list selects everything. */
-interface Selection {
+export interface Selection {
   readonly prefixes: readonly string[];
   readonly namespaces: readonly string[];
   readonly kinds: readonly string[];
@@ -52,26 +68,29 @@ interface Selection {
   readonly labels: Parameters<typeof hasLabels>[1];
   /** Field managers, `deletions` or `unknown`. */
   readonly authors: readonly string[];
+  /** The keys that were written in the selected scopes. Undefined selects all keys. */
+  readonly keysInScope?: ReadonlySet<string> | undefined;
 }
 
 /** @throws UsageError for an unknown kind */
-export async function readObjectChanges(
-  { period, keys, last }: History,
-  selection: Selection,
-): Promise<IncidentChanges> {
-  const { prefixes, namespaces, names, labels, authors } = selection;
+export async function readObjectChanges(history: History, selection: Selection): Promise<IncidentChanges> {
+  const { period, keys } = history;
+  const { prefixes, namespaces, labels, authors, keysInScope } = selection;
   const isSelectedNamespace = (name: string): boolean =>
     (namespaces.length === 0 || namespaces.includes(name)) &&
     period.deletions?.includesNamespace(name) !== false;
+  const isInSelectedNamespace = (place: ObjectKey): boolean =>
+    prefixes.includes(place.prefix) &&
+    (getNamespace(place) === undefined || isSelectedNamespace(getNamespace(place)!));
   const candidates = keys
-    .filter(({ place }) => prefixes.includes(place.prefix))
-    .filter(({ place }) => getNamespace(place) === undefined || isSelectedNamespace(getNamespace(place)!))
-    .map((history) => chooseVersions(history, period));
-  const changes: ObjectChange[] = [];
-  const unreadable: IncidentChanges['unreadable'][number][] = [];
-  const routine: Pick<ObjectChange, 'key' | 'place'>[] = [];
+    .filter(({ key, place }) => isInSelectedNamespace(place) && keysInScope?.has(key) !== false)
+    .map((ofKey) => chooseVersions(ofKey, period))
+    .filter(({ before, after }) => before !== after || authors.length > 0);
+  /** The last revision before each deletion began. */
+  const deletionStarts = new Map<string, number>();
+  const found: FoundChanges = { changes: [], unreadable: [], routine: [] };
   const listNeeded = (candidate: Candidate): readonly (Version | undefined)[] =>
-    authors.length === 0 ? [candidate.before, candidate.after] : listVersionsOfPeriod(candidate, period);
+    authors.length === 0 ? [candidate.before, candidate.after] : listVersionsOfSpan(candidate, period);
   for (const unfiltered of iterateBatches(candidates, listNeeded)) {
     const objects = await readVersions(unfiltered.flatMap(listNeeded));
     const batch = unfiltered.flatMap((candidate) => {
@@ -87,7 +106,7 @@ export async function readObjectChanges(
       if (period.deletions !== undefined && !isDeleted) continue;
       const problem = before?.problem ?? after?.problem;
       if (problem !== undefined) {
-        unreadable.push({ key, place, problem });
+        found.unreadable.push({ key, place, problem });
         continue;
       }
       // The backup may know a deleted object only in its terminating state.
@@ -96,31 +115,36 @@ export async function readObjectChanges(
           ? 'deleted'
           : classifyChange(before?.object, after?.object)?.type;
       if (type === undefined) continue;
-      if (isRoutineChange(type, place, (before ?? after)!.object!)) routine.push({ key, place });
-      else
-        changes.push({
+      if (isRoutineChange(type, place, (before ?? after)!.object!)) {
+        found.routine.push({ key, place });
+        continue;
+      }
+      found.changes.push({
+        key,
+        place,
+        type,
+        before: before?.object,
+        after: after?.object,
+        unknownFields: before?.object === undefined ? [] : before.unknownFields,
+      });
+      if (type !== 'deleted' || !isDeleted) continue;
+      const start = versions.versions[versions.versions.indexOf(versions.before!) + 1]!.revision - 1;
+      deletionStarts.set(key, period.deletions === undefined && authors.length === 0 ? period.from : start);
+      if (start < period.from && isContainer(place))
+        found.unreadable.push({
           key,
           place,
-          type,
-          before: before?.object,
-          after: after?.object,
-          unknownFields: before?.object === undefined ? [] : before.unknownFields,
+          problem: `Its deletion began before the period, so some of its objects may be missing. Revert ${start}..${period.to} instead.`,
         });
     }
   }
-  const hasSelectedKind = await createKindKeyFilter(selection.kinds, {
-    prefixes,
-    loadCustomResources: async () => [
-      ...(await readCustomResourceTypes(last.view)),
-      ...changes.flatMap(({ before }) =>
-        isKind(before, DEFINITION) ? (parseResourceFromCrd(before!) ?? []) : [],
-      ),
-    ],
-  });
-  const isSelectedKey = ({ key, place }: Pick<ObjectChange, 'key' | 'place'>): boolean =>
-    hasSelectedKind(key) &&
-    (names.length === 0 || names.includes(place.name!)) &&
-    (namespaces.length === 0 || getNamespace(place) !== undefined);
+  const { changes, unreadable, routine } = await addCascades(
+    history,
+    found,
+    deletionStarts,
+    isInSelectedNamespace,
+  );
+  const isSelectedKey = await createKeyFilter(history, selection, changes);
   const selected = new Set(
     changes.filter(
       (change) =>
@@ -134,35 +158,42 @@ export async function readObjectChanges(
   return {
     changes: changes.filter(
       (change) =>
-        selected.has(change) || (change.type === 'deleted' && required.has(formatRequiredObject(change))),
+        selected.has(change) || (change.type === 'deleted' && required.has(formatContainerId(change.place))),
     ),
     unreadable: unreadable.filter(isSelectedKey),
     routineCount: routine.filter(isSelectedKey).length,
   };
 }
 
-const DEFINITION = 'CustomResourceDefinition.apiextensions.k8s.io';
-
-/** A Namespace counts as one of its own objects. */
-function getNamespace({ resource, group, namespace, name }: ObjectKey): string | undefined {
-  return resource === 'namespaces' && group === undefined ? name : namespace;
+/** Applies the selection of namespaces, kinds and names. @throws UsageError for an unknown kind */
+export async function createKeyFilter(
+  { last }: History,
+  { prefixes, namespaces, kinds, names }: Selection,
+  changes: readonly ObjectChange[] = [],
+): Promise<(object: Pick<ObjectChange, 'key' | 'place'>) => boolean> {
+  const hasSelectedKind = await createKindKeyFilter(kinds, {
+    prefixes,
+    loadCustomResources: async () => [
+      ...(await readCustomResourceTypes(last.view)),
+      ...changes.flatMap(({ before }) =>
+        isKind(before, 'CustomResourceDefinition.apiextensions.k8s.io')
+          ? (parseResourceFromCrd(before!) ?? [])
+          : [],
+      ),
+    ],
+  });
+  return ({ key, place }) =>
+    hasSelectedKind(key) &&
+    (names.length === 0 || names.includes(place.name!)) &&
+    (namespaces.length === 0 || namespaces.includes(getNamespace(place) ?? ''));
 }
 
-/** Names an object as `listRequiredObjects` does. */
-export function formatRequiredObject({ place }: ObjectChange): string {
-  return `${place.resource}/${place.name!}`;
-}
-
-/** The cluster-wide objects without which a deleted object cannot return. */
-export function listRequiredObjects({
-  place: { namespace = '', resource, group = '' },
-  before,
-}: ObjectChange): string[] {
+/** The cluster-wide objects without which a deleted object cannot return, named by `formatContainerId`. */
+export function listRequiredObjects({ place, before }: ObjectChange): string[] {
   return [
-    `namespaces/${namespace}`,
-    `customresourcedefinitions/${resource}.${group}`,
+    ...listContainerIds(place),
     ...(isKind(before, 'PersistentVolumeClaim')
-      ? [`persistentvolumes/${getStringAtPath(before, 'spec', 'volumeName')}`]
+      ? [`${place.prefix}persistentvolumes/${getStringAtPath(before, 'spec', 'volumeName')}`]
       : []),
   ];
 }
@@ -173,16 +204,14 @@ interface Candidate extends KeyHistory {
 }
 
 /** A period compares its two ends. For an alert, an object's first deletion counts, whatever was created in its place. */
-function chooseVersions(history: KeyHistory, { from, deletions }: Period): Candidate {
+function chooseVersions(history: KeyHistory, { from, to, deletions }: Period): Candidate {
   const { versions } = history;
-  const deletionIndex = versions.findIndex(({ revision, value }) => revision > from && value === undefined);
+  const deletionIndex = versions.findIndex(
+    ({ revision, value }) => revision > from && revision <= to && value === undefined,
+  );
   if (deletions !== undefined && deletionIndex >= 0)
     return { ...history, before: versions[deletionIndex - 1], after: undefined };
-  return {
-    ...history,
-    before: versions.findLast(({ revision }) => revision <= from),
-    after: versions.at(-1),
-  };
+  return { ...history, before: findVersionAt(history, from), after: findVersionAt(history, to) };
 }
 
 /**

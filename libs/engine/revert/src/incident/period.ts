@@ -18,6 +18,10 @@ export interface Period {
   readonly ranges: readonly RestorePoints[];
   /** The revision had been written by this time. */
   readonly findWriteTime: (revision: number) => Date;
+  /** Whether the follower saw the write happen. Otherwise it may be much older than its time. */
+  readonly isTimeExact: (revision: number) => boolean;
+  /** The last revision that was certainly written by a time. */
+  readonly findRevisionAt: (time: Date) => number;
   /** The time of the first write, or of the state before it if the time of that write is unknown. */
   readonly start: Date;
   /** The period may have writes from long before the requested time, because the times of its writes are unknown. */
@@ -29,7 +33,7 @@ export interface Period {
   readonly warnings: readonly string[];
 }
 
-/** Writes that follow each other within this time belong to one burst. */
+/** The longest pause between two writes of one action. */
 export const MAX_PAUSE_MS = 30_000;
 
 /** Without `since`, the period is the last hour that the backup has. */
@@ -119,21 +123,22 @@ function openTimeline(catalog: RestorePointCatalog) {
   const last = ranges.at(-1)!.to;
   const lookUp = createWriteTimeLookup(timeline);
   const findWriteTime = (revision: number): Date => lookUp(revision)!.time;
+  const isTimeExact = (revision: number): boolean => lookUp(revision)!.isExact;
+  /** The first snapshot is the oldest state with a known time. */
+  const findRevisionAt = (time: Date): number => {
+    let [low, high] = [first, last];
+    while (low < high) {
+      const middle = Math.ceil((low + high) / 2);
+      if (findWriteTime(middle) <= time) low = middle;
+      else high = middle - 1;
+    }
+    return Math.max(low, ranges[0]!.snapshots[0]!.revision);
+  };
+  const clock = { findWriteTime, isTimeExact, findRevisionAt };
   return {
     last,
     segments: timeline.segments,
-    findWriteTime,
-    isTimeExact: (revision: number): boolean => lookUp(revision)!.isExact,
-    /** The last revision that was certainly written by a time. The first snapshot is the oldest state with a known time. */
-    findRevisionAt(time: Date): number {
-      let [low, high] = [first, last];
-      while (low < high) {
-        const middle = Math.ceil((low + high) / 2);
-        if (findWriteTime(middle) <= time) low = middle;
-        else high = middle - 1;
-      }
-      return Math.max(low, ranges[0]!.snapshots[0]!.revision);
-    },
+    ...clock,
     toPeriod(from: number, to: number): Period {
       const missing = [from, to].find(
         (revision) => !ranges.some((each) => each.from <= revision && revision <= each.to),
@@ -142,7 +147,7 @@ function openTimeline(catalog: RestorePointCatalog) {
         const end = findWriteTime(last);
         const endOfBackup = +end - +findWriteTime(to) <= MAX_PAUSE_MS ? end : undefined;
         const start = findWriteTime(lookUp(from + 1)?.isExact === true ? from + 1 : from);
-        return { from, to, ranges, findWriteTime, start, endOfBackup, warnings: [] };
+        return { from, to, ranges, ...clock, start, endOfBackup, warnings: [] };
       }
       throw new RevertError('revert.not-stored', `the backup does not have revision ${missing}`, {
         advice:

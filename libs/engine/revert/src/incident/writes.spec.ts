@@ -1,60 +1,24 @@
-import { type KeyEntry, type KeyView } from '@etcd-kloset/inspect';
-import { createDecryptor, type JsonObject, toJson } from '@etcd-kloset/kubernetes';
-import { listBursts, toBurstDocument } from './bursts.ts';
-import { endAlertAtLastDeletion, type History, type Version } from './history.ts';
+import { type JsonObject } from '@etcd-kloset/kubernetes';
+import {
+  buildHistory as buildTimedHistory,
+  type TestWrite as TimedWrite,
+} from '../spec-support/build-history.ts';
+import { endAlertAtLastDeletion, type History } from './history.ts';
 import { readObjectChanges } from './object-changes.ts';
-import { buildUndoCommand } from './revert-command.ts';
+import { buildUndoCommand } from './undo-command.ts';
 
 /** A write of an object's `spec` by a manager, a deletion, or a value that cannot be decrypted. */
 type TestWrite = readonly [object: string, spec?: JsonObject | 'encrypted', manager?: string];
 
 /** The objects in `existing` have revision 1. The writes follow, five seconds apart. */
 function buildHistory(existing: readonly TestWrite[], writes: readonly TestWrite[]): History {
-  const values = new Map<KeyEntry, string>();
-  const view = {
-    readValues(entries: KeyEntry[], receive: (at: number, value: Uint8Array) => void): Promise<void> {
-      entries.forEach((entry, at) => receive(at, Buffer.from(values.get(entry)!)));
-      return Promise.resolve();
-    },
-  } as unknown as KeyView;
-  const source = { view, decryptor: createDecryptor([]) };
-  const toVersion = ([object, spec, manager]: TestWrite, revision: number): Version => {
-    if (spec === undefined) return { revision };
-    const managedFields = manager === undefined ? [] : [{ manager, time: String(revision) }];
-    const metadata = { name: object, uid: object, managedFields };
-    const entry = { key: Buffer.from(object), valueSize: 1 } as unknown as KeyEntry;
-    const isEncrypted = spec === 'encrypted';
-    values.set(
-      entry,
-      isEncrypted ? 'k8s:enc:aescbc:v1:k1:x' : toJson({ apiVersion: 'v1', kind: 'Thing', metadata, spec }),
-    );
-    return { revision, value: { entry, source } };
-  };
-  const versions = [
-    ...existing.map((write) => ({ key: write[0], version: toVersion(write, 1) })),
-    ...writes.map((write, index) => ({ key: write[0], version: toVersion(write, index + 2) })),
-  ];
-  const findWriteTime = (revision: number): Date => new Date(revision * 5000);
-  return {
-    period: {
-      from: 1,
-      to: writes.length + 1,
-      ranges: [],
-      findWriteTime,
-      start: findWriteTime(2),
-      endOfBackup: undefined,
-      warnings: [],
-    },
-    last: source,
-    hasEveryWrite: true,
-    keys: Array.from(
-      Map.groupBy(versions, ({ key }) => key),
-      ([key, ofKey]) => {
-        const [resource = '', name] = key.split('/');
-        return { key, place: { prefix: '/', resource, name }, versions: ofKey.map(({ version }) => version) };
-      },
-    ),
-  };
+  const toWrite = ([object, spec, manager]: TestWrite, index: number): TimedWrite => ({
+    second: (index + 2) * 5,
+    object,
+    spec,
+    manager,
+  });
+  return buildTimedHistory(existing.map(toWrite), writes.map(toWrite));
 }
 
 async function select(history: History, ...authors: string[]): Promise<unknown[]> {
@@ -66,10 +30,7 @@ async function select(history: History, ...authors: string[]): Promise<unknown[]
   ];
 }
 
-const listCommands = async (history: History): Promise<string[]> =>
-  (await listBursts(history)).bursts.map((burst) => toBurstDocument(burst, {}).command);
-
-describe('bursts that overlap', () => {
+describe('the writes of one author', () => {
   const history = buildHistory(
     ['apps/a', 'apps/b', 'apps/c', 'disks/d'].map((object) => [object, { size: 2, image: 1 }]),
     [
@@ -82,15 +43,6 @@ describe('bursts that overlap', () => {
       ['disks/d'],
     ],
   );
-
-  it('have commands that name their authors, and that delete what they created', async () => {
-    expect(await listCommands(history)).toEqual([
-      'etcd-kloset revert 1..8 --kind apps,disks --name c,d --by deletions',
-      'etcd-kloset revert 2..7 --kind apps --name a,b --by unknown',
-      'etcd-kloset revert 3..4 --kind disks --name d --by unknown',
-      'etcd-kloset revert 4..6 --kind apps --name a,new --by ci --delete-created',
-    ]);
-  });
 
   it('restore deleted objects as they were just before their deletion, and nothing else', async () => {
     expect(await select(history, 'deletions')).toEqual([

@@ -1,4 +1,4 @@
-/* Attributes each write to its author. The list of bursts and `--by` share this rule, so a burst's command selects that burst. */
+/* Lists the writes to one object, and attributes each to its author. */
 import { type JsonObject, type ObjectKey } from '@etcd-kloset/kubernetes';
 import { UNFINISHED_MANAGER } from '../cluster/kube-api.ts';
 import { applyFieldEdits, listFieldEdits } from '../objects/field-edits.ts';
@@ -7,13 +7,14 @@ import { getMetadata, toContent } from '../objects/object-fields.ts';
 import { type ChangeType, classifyChange, isRoutineChange } from './classify-change.ts';
 import { type KeyHistory, type StoredObject, type Version } from './history.ts';
 import { type Period } from './period.ts';
+import { type RevisionSpan } from './spans.ts';
 
 /** Kubernetes does not record who deleted an object, so all deletions have this author. */
 export const DELETIONS = 'deletions';
 /** The author of a write whose field manager is not recorded. */
-export const UNKNOWN_AUTHOR = 'unknown';
+const UNKNOWN_AUTHOR = 'unknown';
 
-interface Write {
+export interface Write {
   readonly previous: Version | undefined;
   readonly version: Version;
   readonly type: ChangeType;
@@ -27,21 +28,25 @@ type Objects = Map<Version | undefined, StoredObject>;
 const REPEAT_MS = 3000;
 
 /** Helm 3 writes its records as `Helm`, and the objects of a release as `helm`, so case is ignored. */
-export function getAuthor({ type, manager }: Write): string {
+export function getAuthor({ type, manager }: Pick<Write, 'type' | 'manager'>): string {
   return type === 'deleted' ? DELETIONS : (manager?.toLowerCase() ?? UNKNOWN_AUTHOR);
 }
 
 /** The versions that `listWrites` needs. */
-export function listVersionsOfPeriod({ versions }: KeyHistory, { from }: Period): readonly Version[] {
+export function listVersionsOfSpan({ versions }: KeyHistory, { from, to }: RevisionSpan): readonly Version[] {
   const firstIndex = versions.findLastIndex(({ revision }) => revision <= from);
-  return versions.slice(Math.max(0, firstIndex));
+  return versions.slice(Math.max(0, firstIndex)).filter(({ revision }) => revision <= to);
 }
 
 /** Lists the writes to one key in a period, without status updates and routine changes. */
-export function listWrites({ place, versions }: KeyHistory, objects: Objects, period: Period): Write[] {
+export function listWrites(
+  { place, versions }: KeyHistory,
+  objects: Objects,
+  period: Pick<Period, 'from' | 'to' | 'findWriteTime'>,
+): Write[] {
   const writes: Write[] = [];
   for (const [index, version] of versions.entries()) {
-    if (version.revision <= period.from) continue;
+    if (version.revision <= period.from || version.revision > period.to) continue;
     const previous = versions[index - 1];
     const write = describeWrite(place, objects.get(previous), objects.get(version));
     if (write === undefined) continue;
@@ -58,7 +63,7 @@ export function listWrites({ place, versions }: KeyHistory, objects: Objects, pe
   return writes;
 }
 
-function describeWrite(
+export function describeWrite(
   place: ObjectKey,
   previous: StoredObject | undefined,
   next: StoredObject | undefined,
@@ -108,8 +113,10 @@ export function isolateWrites(
   if (selected.length === 0) return undefined;
   const findBefore = ([first]: readonly Write[]): Version | undefined =>
     first!.type === 'created' ? undefined : first!.previous;
-  if (selected.some(({ type }) => type === 'deleted'))
-    return { before: findBefore(selected), after: undefined };
+  if (selected.some(({ type }) => type === 'deleted')) {
+    const { type, version } = selected.at(-1)!;
+    return { before: findBefore(selected), after: type === 'deleted' ? undefined : version };
+  }
   const read = (version: Version | undefined): JsonObject => objects.get(version)!.object!;
   const getUid = ({ version }: Write): string => getMetadata(read(version), 'uid');
   const writes = selected.filter((write) => getUid(write) === getUid(selected.at(-1)!));

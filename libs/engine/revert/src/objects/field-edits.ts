@@ -1,7 +1,7 @@
 /* The three-way comparison of an object before an incident, after it, and now. */
 import { isDeepStrictEqual } from 'node:util';
 import { getAtPath, isObject, type Json, type JsonObject } from '@etcd-kloset/kubernetes';
-import { withoutFields } from './object-fields.ts';
+import { getList, isConditionTaint, isKind, withFields, withoutFields } from './object-fields.ts';
 
 /** A field, or the item with this name in a list, such as a container. `index` is where a missing item is inserted. */
 type PathPart = string | { readonly name: string; readonly index: number };
@@ -23,7 +23,8 @@ const MAPS = new Set<PathPart | undefined>(['labels', 'annotations', 'data', 'bi
 /**
  * Lists the fields that the incident changed and that do not have their old value now.
  *
- * @param after undefined for an object that was deleted and created again. Its additional fields are then not listed.
+ * @param after undefined for a default that a controller has created in place of a deleted object. Its additional fields
+ *   are then not listed.
  */
 export function listFieldEdits(
   before: JsonObject,
@@ -40,8 +41,18 @@ export function listFieldEdits(
     if (isDeepStrictEqual(oldValue, incidentValue) || isDeepStrictEqual(oldValue, liveValue)) return;
     const sides = after === undefined ? [oldValue, liveValue] : [oldValue, incidentValue, liveValue];
     const parts = listParts(path.at(-1), sides);
-    if (parts === undefined)
-      edits.push({ path, oldValue, liveValue, isConflict: !isDeepStrictEqual(liveValue, incidentValue) });
+    if (parts === undefined) {
+      const isConflict = !isDeepStrictEqual(liveValue, incidentValue);
+      const merged = isConflict && after !== undefined ? mergeItems(path.at(-1), sides) : undefined;
+      if (merged === undefined) edits.push({ path, oldValue, liveValue, isConflict });
+      else if (!isDeepStrictEqual(merged, liveValue ?? []))
+        edits.push({
+          path,
+          oldValue: merged.length === 0 ? undefined : merged,
+          liveValue,
+          isConflict: false,
+        });
+    }
     for (const part of parts ?? [])
       compare(
         [...path, part],
@@ -75,6 +86,31 @@ function listParts(field: PathPart | undefined, sides: readonly Value[]): PathPa
   return isReordered ? undefined : names.map((name, index) => ({ name, index }));
 }
 
+/** The meaning of an item in these lists depends on its position. */
+const SEQUENCES = new Set<PathPart | undefined>(['args', 'command']);
+
+/**
+ * Reverts a list whose items have no names, such as taints, and keeps the items that were added or removed later.
+ *
+ * @returns undefined if a later change may have edited the same item as the incident
+ */
+function mergeItems(field: PathPart | undefined, sides: readonly Value[]): Json[] | undefined {
+  const lists = sides.map((side) => side ?? []);
+  if (SEQUENCES.has(field) || !lists.every((list) => Array.isArray(list))) return undefined;
+  const [old, incident, live] = lists as [Json[], Json[], Json[]];
+  const subtract = (items: readonly Json[], others: readonly Json[]): Json[] =>
+    items.filter((item) => !others.some((other) => isDeepStrictEqual(item, other)));
+  const [added, removed] = [subtract(incident, old), subtract(old, incident)];
+  const missing = subtract(removed, live);
+  const kept = subtract(live, added);
+  const isOnlyReordered = added.length + removed.length === 0;
+  const isReverted = missing.length === 0 && kept.length === live.length;
+  // An added item that is gone may have been edited, and would then stay beside the old one.
+  const mayBeEdited = subtract(added, live).length > 0 && subtract(kept, [...old, ...incident]).length > 0;
+  if (isOnlyReordered || (mayBeEdited && !isReverted)) return undefined;
+  return missing.reduce<Json[]>((items, item) => items.toSpliced(old.indexOf(item), 0, item), kept);
+}
+
 /** Returns the names of a list's items, if each has its own. */
 function listItemNames(value: Json): string[] | undefined {
   if (!Array.isArray(value)) return undefined;
@@ -92,10 +128,14 @@ function getPart(value: Value, part: PathPart): Value {
 }
 
 export function applyFieldEdits(live: JsonObject, edits: readonly FieldEdit[]): JsonObject {
-  return edits.reduce(
+  const edited = edits.reduce(
     (object, { path, oldValue }) => withValueAt(object, path, oldValue) as JsonObject,
     live,
   );
+  if (!isKind(live, 'Node') || !edits.some((edit) => formatFieldPath(edit) === 'spec.taints')) return edited;
+  // The comparison does not see these taints, so the edited list lacks them.
+  const conditionTaints = getList(live, 'spec', 'taints').filter(isConditionTaint);
+  return withFields(edited, 'spec', { taints: [...getList(edited, 'spec', 'taints'), ...conditionTaints] });
 }
 
 /** A list or one of the maps is removed with its last part. */

@@ -66,10 +66,12 @@ export function isFinishedJob(object: JsonObject): boolean {
 }
 
 /**
- * Returns the fields that users and their tools set, which are the ones that a revert compares. It omits the status, and
- * what the cluster assigns, such as addresses and volume bindings. Finalizers and owners have rules of their own.
+ * Returns the fields that users and their tools set, which are the ones that a revert compares. It omits the status and
+ * volume bindings. Finalizers and owners have rules of their own.
+ *
+ * @param hasAddresses whether the addresses that the cluster has assigned to a Service count
  */
-export function toContent(object: JsonObject): JsonObject {
+export function toContent(object: JsonObject, { hasAddresses = true } = {}): JsonObject {
   const { manifest } = toManifest(object, { recreate: ['volumes', 'addresses'] });
   const content = {
     ...withoutFields(manifest, 'apiVersion', 'kind', 'status'),
@@ -79,13 +81,48 @@ export function toContent(object: JsonObject): JsonObject {
     },
   };
   const spec = getFields(manifest, 'spec');
+  if (isKind(object, 'Service') && hasAddresses) return { ...content, spec: getFields(object, 'spec') };
   if (isKind(object, 'PersistentVolume')) return { ...content, spec: withoutFields(spec, 'claimRef') };
+  if (isKind(object, 'StatefulSet.apps') && spec['volumeClaimTemplates'] !== undefined) {
+    // The API server adds the type to each template, but does not store it.
+    const templates = getList(spec, 'volumeClaimTemplates').map((each) =>
+      withoutFields(each, 'apiVersion', 'kind'),
+    );
+    return { ...content, spec: { ...spec, volumeClaimTemplates: templates } };
+  }
   if (!isKind(object, 'Node')) return content;
-  // The node controller adds and removes these taints as the node's health changes.
-  const taints = getList(spec, 'taints').filter(
-    (taint) => !getStringAtPath(taint, 'key').startsWith('node.kubernetes.io/'),
-  );
+  const taints = getList(spec, 'taints').filter((taint) => !isConditionTaint(taint));
   return { ...content, spec: { ...withoutFields(spec, 'taints'), ...(taints.length > 0 && { taints }) } };
+}
+
+/** The node controller adds and removes these taints as the node's conditions change. */
+export function isConditionTaint(taint: JsonObject): boolean {
+  return /^node\.kubernetes\.io\/(not-ready|unreachable|unschedulable|network-unavailable|\w+-pressure)$/.test(
+    getStringAtPath(taint, 'key'),
+  );
+}
+
+/** A Namespace counts as one of its own objects. */
+export function getNamespace({ resource, group, namespace, name }: ObjectKey): string | undefined {
+  return resource === 'namespaces' && group === undefined ? name : namespace;
+}
+
+/** Names a Namespace or a definition as `listContainerIds` does. */
+export function formatContainerId({ prefix, resource, name }: ObjectKey): string {
+  return `${prefix}${resource}/${name!}`;
+}
+
+/** The Namespace and the definition whose deletion would delete an object. */
+export function listContainerIds({ prefix, namespace = '', resource, group = '' }: ObjectKey): string[] {
+  return [`${prefix}namespaces/${namespace}`, `${prefix}customresourcedefinitions/${resource}.${group}`];
+}
+
+export function isContainer({ resource, namespace }: ObjectKey): boolean {
+  return namespace === undefined && (resource === 'namespaces' || resource === 'customresourcedefinitions');
+}
+
+export function listOwnerUids(object: JsonObject | undefined): string[] {
+  return getList(object, 'metadata', 'ownerReferences').map((owner) => getStringAtPath(owner, 'uid'));
 }
 
 /** Such as `deployments`, or `widgets.example.com` for a group with a domain. kubectl accepts both. */

@@ -64,7 +64,7 @@ function plan(
       const answer = answers.get(path.split('?')[0]!);
       return answer ? Promise.resolve(answer) : Promise.reject(new KubeStatusError(404, 'not found'));
     },
-    close: () => Promise.resolve(),
+    close: () => undefined,
   };
   return planRevert(
     api,

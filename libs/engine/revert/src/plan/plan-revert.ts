@@ -5,21 +5,16 @@ import {
   type JsonObject,
   LAST_APPLIED,
   rankForApply,
-  type Recreatable,
   toJson,
   typeHasSecretFields,
 } from '@etcd-kloset/kubernetes';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { findObject, type KubeApi, REQUESTS_AT_ONCE } from '../cluster/kube-api.ts';
-import {
-  formatRequiredObject,
-  type IncidentChanges,
-  listRequiredObjects,
-  type ObjectChange,
-} from '../incident/object-changes.ts';
+import { type IncidentChanges, listRequiredObjects, type ObjectChange } from '../incident/object-changes.ts';
 import { type FieldEdit, formatFieldPath } from '../objects/field-edits.ts';
 import { hasManager } from '../objects/field-managers.ts';
 import {
+  formatContainerId,
   formatObjectName,
   getFields,
   getList,
@@ -35,7 +30,6 @@ import { listAddressNotices } from './service-addresses.ts';
 import { getVolumeName, planVolumes, reportClaimsWithOldVolume, type VolumePlan } from './volumes.ts';
 
 interface PlanOptions extends StepOptions {
-  readonly recreate: readonly Recreatable[];
   /** The last revision before the incident. */
   readonly revisionBefore: number;
 }
@@ -105,7 +99,9 @@ export async function planRevert(
 /** The API server creates nothing in a terminating namespace, or for a terminating definition. */
 function skipWhileRequiredObjectTerminates(steps: readonly Step[]): Step[] {
   const terminating = new Map(
-    steps.filter(({ live }) => isTerminating(live)).map((step) => [formatRequiredObject(step.change), step]),
+    steps
+      .filter(({ live }) => isTerminating(live))
+      .map((step) => [formatContainerId(step.change.place), step]),
   );
   return steps.map((step) => {
     const required = step.action === 'create' ? listRequiredObjects(step.change) : [];
@@ -174,7 +170,10 @@ const MAX_VALUE_LENGTH = 60;
 const CONTEXT_LENGTH = 20;
 
 /** Returns short lines about what a step writes. They never contain a secret value. */
-export function describeStep({ change, action, edits, restoresOwners }: Step, plan: RevertPlan): string[] {
+export function describeStep(
+  { change, action, edits, restoresOwners, mayRecreate }: Step,
+  plan: RevertPlan,
+): string[] {
   const object = (change.before ?? change.after)!;
   if (action === 'finish') return ['an earlier run has not restored its owners and field managers'];
   if (action === 'create') {
@@ -200,6 +199,7 @@ export function describeStep({ change, action, edits, restoresOwners }: Step, pl
   const describeEdit = (edit: FieldEdit): string =>
     formatFieldPath(edit) + (isSecret || hasEnvironment(edit) ? '' : `: ${formatValues(edit)}`);
   return [
+    ...(action === 'update' && mayRecreate ? ['deleted and created again if a field is immutable'] : []),
     ...edits.filter(({ path }) => path.at(-1) !== LAST_APPLIED).map(describeEdit),
     ...(action === 'update' && restoresOwners ? ['metadata.ownerReferences'] : []),
   ];

@@ -23,7 +23,12 @@ function plan(
     after,
     unknownFields: [],
   };
-  return planStep(change, live, { overwriteConflicts: false, deleteCreated: false, ...options });
+  return planStep(change, live, {
+    overwriteConflicts: false,
+    deleteCreated: false,
+    recreate: [],
+    ...options,
+  });
 }
 
 const env = (...pairs: string[]): JsonObject => ({
@@ -67,6 +72,17 @@ describe('a changed object', () => {
       {},
       1,
     ],
+    [
+      'keeps an item that was added to a list without names',
+      { l: [1, 2] },
+      {},
+      { l: [3] },
+      { l: [1, 2, 3] },
+      0,
+    ],
+    ['loses only the item that the incident added', { l: [1] }, { l: [1, 2] }, { l: [2, 3] }, { l: [3] }, 0],
+    ['keeps a list whose item was edited again', { l: [1] }, { l: [2] }, { l: [3] }, { l: [3] }, 1],
+    ['keeps arguments that were changed again', { args: ['a'] }, {}, { args: ['b'] }, { args: ['b'] }, 1],
   ])('%s', (_, before, after, live, expected, problemCount) => {
     const versions = [before, after, live].map((spec) => build('Widget', spec));
     const { edits, problems } = plan('changed', versions);
@@ -138,4 +154,20 @@ it('an immutable Secret that replaced a deleted one must be deleted first', () =
     action: 'none',
     problems: [expect.stringContaining('Delete it, and run this command again')],
   });
+});
+
+it('an object that a user has created in place of a deleted one is a conflict if it has additional fields', () => {
+  const versions = [build('Widget', { a: 1 }), undefined, build('Widget', { a: 1, b: 1 }, { uid: 'new' })];
+  expect(plan('deleted', versions).conflicts).toEqual(['spec.b']);
+});
+
+it('a replaced claim is never deleted to restore its immutable fields', () => {
+  const planReplacement = (kind: string): Step => {
+    const replacement = build(kind, { a: 2 }, { uid: 'new' });
+    return plan('deleted', [build(kind, { a: 1 }), replacement, replacement]);
+  };
+  expect(['Widget', 'PersistentVolumeClaim'].map((kind) => planReplacement(kind).mayRecreate)).toEqual([
+    true,
+    false,
+  ]);
 });

@@ -6,6 +6,7 @@ import {
   getStringAtPath,
   type JsonObject,
   LAST_APPLIED,
+  type Recreatable,
   toManifest,
 } from '@etcd-kloset/kubernetes';
 import { buildPath, UNFINISHED_MANAGER } from '../cluster/kube-api.ts';
@@ -19,6 +20,7 @@ export interface StepOptions {
   /** Also reverts what was changed again after the incident. */
   readonly overwriteConflicts: boolean;
   readonly deleteCreated: boolean;
+  readonly recreate: readonly Recreatable[];
 }
 
 export interface Step {
@@ -32,6 +34,10 @@ export interface Step {
   readonly action: 'create' | 'update' | 'finish' | 'delete' | 'keep' | 'none';
   readonly edits: readonly FieldEdit[];
   readonly restoresOwners: boolean;
+  /** The incident replaced the object. If its old fields are immutable, the revert replaces it too. */
+  readonly mayRecreate: boolean;
+  /** The fields that keep the value of a later change. */
+  readonly conflicts: readonly string[];
   /** Sentences about the parts of the change that will not be reverted. */
   readonly problems: readonly string[];
 }
@@ -45,7 +51,16 @@ export function skipStep(
   { change, live }: Pick<Step, 'change' | 'live'>,
   ...problems: readonly string[]
 ): Step {
-  return { change, live, action: 'none', edits: [], restoresOwners: false, problems };
+  return {
+    change,
+    live,
+    action: 'none',
+    edits: [],
+    restoresOwners: false,
+    mayRecreate: false,
+    conflicts: [],
+    problems,
+  };
 }
 
 export function buildObjectPath({ place, before, after }: ObjectChange, isCollection = false): string {
@@ -78,12 +93,19 @@ function isRunToCompletion(object: JsonObject): boolean {
   );
 }
 
-function planUpdate(change: ObjectChange, live: JsonObject, { overwriteConflicts }: StepOptions): Step {
+function planUpdate(
+  change: ObjectChange,
+  live: JsonObject,
+  { overwriteConflicts, recreate }: StepOptions,
+): Step {
   const before = change.before!;
   const isUnfinished = hasManager(live, (name) => name === UNFINISHED_MANAGER);
   const isDeletion = change.type === 'deleted';
   if (isDeletion && isUnfinished)
     return { ...skipStep({ change, live }), action: 'finish', restoresOwners: true };
+  // The deletion of its owner or its Namespace has spared this object.
+  if (isDeletion && getMetadata(before, 'uid') === getMetadata(live, 'uid'))
+    return skipStep({ change, live });
   // The state after the incident says nothing about an object that was created later in place of a deleted one.
   const after =
     !isDeletion || getMetadata(change.after, 'uid') === getMetadata(live, 'uid') ? change.after : undefined;
@@ -94,11 +116,17 @@ function planUpdate(change: ObjectChange, live: JsonObject, { overwriteConflicts
     );
   // A controller's defaults are completed. What a user has created since is a decision that stays.
   const isUsersReplacement = after === undefined && findRecreatingComponent(live) === undefined;
-  const differences = listFieldEdits(toContent(before), after && toContent(after), toContent(live)).filter(
-    (edit) => !isDeletion || !resumesJob(live, edit),
-  );
+  const mayRecreate =
+    isDeletion && after !== undefined && !isKind(live, ...CONTAINERS) && !isRunToCompletion(live);
+  const comparison = { hasAddresses: after !== undefined && !recreate.includes('addresses') };
+  const liveContent = toContent(live, comparison);
+  const differences = listFieldEdits(
+    toContent(before, comparison),
+    isUsersReplacement ? liveContent : after && toContent(after, comparison),
+    liveContent,
+  ).filter((edit) => !isDeletion || !resumesJob(live, edit));
   // No option overrides a danger, so a dangerous field is not offered as a conflict.
-  const dangers = differences.map((edit) => findDanger(change, live, edit));
+  const dangers = differences.map((edit) => findDanger(change, live, edit, mayRecreate));
   const safeDifferences = differences.filter((_, index) => dangers[index] === undefined);
   const isConflict = (edit: FieldEdit): boolean =>
     !overwriteConflicts && (edit.isConflict || isUsersReplacement);
@@ -127,6 +155,8 @@ function planUpdate(change: ObjectChange, live: JsonObject, { overwriteConflicts
     action: edits.length > 0 || restoresOwners ? 'update' : isUnfinished ? 'finish' : 'none',
     edits: edits.length === 0 ? [] : [...edits, ...listLastAppliedEdit(before, after, live)],
     restoresOwners,
+    mayRecreate,
+    conflicts,
     problems: [
       ...(conflicts.length === 0
         ? []
@@ -159,7 +189,12 @@ function listLastAppliedEdit(
 }
 
 /** Returns why a field must not get its old value. */
-function findDanger({ type }: ObjectChange, live: JsonObject, edit: FieldEdit): string | undefined {
+function findDanger(
+  { type }: ObjectChange,
+  live: JsonObject,
+  edit: FieldEdit,
+  mayRecreate: boolean,
+): string | undefined {
   const field = formatFieldPath(edit);
   const scalingPolicy = 'spec.persistentVolumeClaimRetentionPolicy.whenScaled';
   const mayReleaseVolume = isKind(live, 'PersistentVolume')
@@ -172,7 +207,7 @@ function findDanger({ type }: ObjectChange, live: JsonObject, edit: FieldEdit): 
   if (mayReleaseVolume) return `Reverting ${field} could erase a volume, so change it yourself.`;
   const isImmutable =
     isKind(live, 'Secret', 'ConfigMap') && live['immutable'] === true && edit.path[0] !== 'metadata';
-  if (!isImmutable) return undefined;
+  if (!isImmutable || mayRecreate) return undefined;
   return type === 'deleted'
     ? 'It was replaced, and is immutable. Delete it, and run this command again.'
     : 'It is immutable now, so export its old version and replace it yourself.';

@@ -78,7 +78,7 @@ export async function planVolumes(api: KubeApi, steps: readonly Step[]): Promise
       replacements.set(step, skipStep(step, `Its volume ${volumeName} now belongs to another claim.`));
   };
   const inspectNamespace = async ([namespace, ofNamespace]: [string | undefined, Step[]]): Promise<void> => {
-    const deletions = ofNamespace.filter(({ action }) => action === 'delete');
+    const deletions = ofNamespace.filter(mayDelete);
     if (namespace === undefined && deletions.length === 0) return;
     try {
       const claims = (
@@ -89,7 +89,9 @@ export async function planVolumes(api: KubeApi, steps: readonly Step[]): Promise
       for (const step of deletions.filter(({ live }) => ownerUids.has(getMetadata(live, 'uid'))))
         replacements.set(
           step,
-          skipStep(step, 'Deleting it would delete a volume claim, so delete it yourself.'),
+          step.action === 'delete'
+            ? skipStep(step, 'Deleting it would delete a volume claim, so delete it yourself.')
+            : { ...step, mayRecreate: false },
         );
     } catch (error) {
       if (!hasStatus(error, 403)) throw error;
@@ -121,12 +123,17 @@ export async function planVolumes(api: KubeApi, steps: readonly Step[]): Promise
   };
 }
 
+function mayDelete({ action, mayRecreate }: Step): boolean {
+  return action === 'delete' || (action === 'update' && mayRecreate);
+}
+
 /** A deleted object may own a claim, and the operator of a custom resource may replace pods that use one. */
-function canAffectClaim({ action, change: { place, before }, live }: Step): boolean {
+function canAffectClaim(step: Step): boolean {
+  const { place, before } = step.change;
   const isCustomResource = place.group?.includes('.') === true && !place.group.endsWith('.k8s.io');
   const namesClaim = (object: JsonObject | undefined): boolean =>
     object !== undefined && /"(persistentVolumeClaim|volumeClaimTemplates?)"/i.test(toJson(object));
-  return action === 'delete' || isCustomResource || [before, live].some(namesClaim);
+  return mayDelete(step) || isCustomResource || [before, step.live].some(namesClaim);
 }
 
 /** Explains why `--recreate volumes` cannot help a claim that an earlier run has restored with its deleted volume. */

@@ -1,4 +1,5 @@
 /* The first of the two writes to an object: its creation, its changed fields, or its deletion. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { getAtPath, type JsonObject, LAST_APPLIED, toManifest } from '@etcd-kloset/kubernetes';
 import { findObject, UNFINISHED_MANAGER } from '../cluster/kube-api.ts';
 import { applyFieldEdits } from '../objects/field-edits.ts';
@@ -8,6 +9,7 @@ import {
   getList,
   getMetadata,
   isKind,
+  isTerminating,
   withFields,
   withoutFields,
 } from '../objects/object-fields.ts';
@@ -27,12 +29,13 @@ export async function writeObject(context: WriteContext, planned: Step): Promise
   const { api, plan } = context;
   for (let [step, attempt] = [planned, 1]; ; attempt++) {
     try {
-      return { step, object: await sendStep(context, step) };
+      return await sendStep(context, step);
     } catch (error) {
       const isGone = hasStatus(error, 404) && step.action !== 'create';
       if ((!hasStatus(error, 409) && !isGone) || attempt === MAX_ATTEMPTS) throw error;
     }
     step = planStep(planned.change, await findObject(api, buildObjectPath(planned.change)), plan.options);
+    step = { ...step, mayRecreate: planned.mayRecreate };
     const isAlreadyDone = step.action === 'none' && step.problems.length === 0;
     if (!isAlreadyDone && !isSameWrite(planned, step)) throw changedSincePlanError();
     for (const problem of step.problems)
@@ -40,28 +43,77 @@ export async function writeObject(context: WriteContext, planned: Step): Promise
   }
 }
 
-async function sendStep(context: WriteContext, step: Step): Promise<JsonObject | undefined> {
-  const { api } = context;
+async function sendStep(context: WriteContext, step: Step): Promise<WrittenStep> {
   const { change, live, action, edits } = step;
-  const path = buildObjectPath(change);
-  if (action === 'create') return createObject(context, step);
-  if (action === 'delete') {
-    const preconditions = {
-      uid: getMetadata(live, 'uid'),
-      resourceVersion: getMetadata(live, 'resourceVersion'),
-    };
-    await api.request('DELETE', path, { preconditions, propagationPolicy: 'Background' });
-    return undefined;
+  if (action === 'create') return { step, object: await createObject(context, step, change.before!) };
+  if (action === 'delete') await deleteObject(context, step);
+  if (action !== 'update') return { step, object: live };
+  const edited = applyFieldEdits(live!, edits);
+  try {
+    const path = `${buildObjectPath(change)}?fieldManager=${UNFINISHED_MANAGER}`;
+    return { step, object: await sendWithFreeAddresses(context, step, edited, 'PUT', path) };
+  } catch (error) {
+    if (!hasStatus(error, 422) || !step.mayRecreate) throw error;
+    return { step: { ...step, restoresOwners: true }, object: await recreateObject(context, step, edited) };
   }
-  if (action !== 'update') return live;
-  const edited = withManager(applyFieldEdits(live!, edits), UNFINISHED_MANAGER);
-  return api.request('PUT', `${path}?fieldManager=${UNFINISHED_MANAGER}`, edited);
 }
 
-async function createObject(context: WriteContext, step: Step): Promise<JsonObject> {
-  const { api, plan, missing, reportLoss } = context;
+async function deleteObject({ api }: WriteContext, { change, live }: Step): Promise<void> {
+  const preconditions = {
+    uid: getMetadata(live, 'uid'),
+    resourceVersion: getMetadata(live, 'resourceVersion'),
+  };
+  await api.request('DELETE', buildObjectPath(change), { preconditions, propagationPolicy: 'Background' });
+}
+
+const FINALIZER_WAIT_MS = 60_000;
+
+/** Does what `kubectl replace --force` does, after a dry run has shown that the API server accepts the object. */
+async function recreateObject(context: WriteContext, step: Step, object: JsonObject): Promise<JsonObject> {
+  const { api } = context;
+  const { manifest } = toManifest(object, { recreate: ['addresses'] });
+  await api
+    .request('POST', `${buildObjectPath(step.change, true)}?dryRun=All`, manifest)
+    .catch((error: unknown) => {
+      const isOwnAddress = hasStatus(error, 422) && error.message.includes('already allocated');
+      if (!hasStatus(error, 409) && !isOwnAddress) throw error;
+    });
+  await deleteObject(context, step);
+  const deadline = Date.now() + FINALIZER_WAIT_MS;
+  while (Date.now() < deadline && isTerminating(await findObject(api, buildObjectPath(step.change))))
+    await sleep(500);
+  return createObject(context, step, object);
+}
+
+/** Sends an object. A Service goes without the addresses that another one has taken. */
+async function sendWithFreeAddresses(
+  context: WriteContext,
+  step: Step,
+  object: JsonObject,
+  method: 'POST' | 'PUT',
+  path: string,
+): Promise<JsonObject> {
+  const { api, reportLoss } = context;
+  try {
+    return await api.request(method, path, withManager(object, UNFINISHED_MANAGER));
+  } catch (error) {
+    const freed =
+      isKind(object, 'Service') && hasStatus(error, 422)
+        ? withoutRejectedAddress(object, error.message)
+        : undefined;
+    if (freed === undefined) throw error;
+    // The address of a Service that exists again is taken too, which is an ordinary conflict.
+    if (method === 'POST' && (await findObject(api, buildObjectPath(step.change))) !== undefined)
+      throw changedSincePlanError();
+    const written = await sendWithFreeAddresses(context, step, freed, method, path);
+    reportLoss(step, 'Its old cluster IP or node port is taken, so it has a new one.');
+    return written;
+  }
+}
+
+async function createObject(context: WriteContext, step: Step, before: JsonObject): Promise<JsonObject> {
+  const { plan, missing, reportLoss } = context;
   const { key, place, unknownFields } = step.change;
-  const before = step.change.before!;
   const isClaimOfNamespace = ({ change }: Step): boolean =>
     change.place.namespace === place.namespace && isKind(change.before, 'PersistentVolumeClaim');
   if (isKind(before, 'StatefulSet.apps') && [...missing].some(isClaimOfNamespace))
@@ -71,33 +123,12 @@ async function createObject(context: WriteContext, step: Step): Promise<JsonObje
     );
   const lacksVolume = plan.claimsWithoutVolume.has(key);
   const recreate = plan.options.recreate.filter((what) => what !== 'volumes' || lacksVolume);
-  const create = (object: JsonObject): Promise<JsonObject> =>
-    api.request(
-      'POST',
-      `${buildObjectPath(step.change, true)}?fieldManager=${UNFINISHED_MANAGER}`,
-      withManager(object, UNFINISHED_MANAGER),
-    );
   const object = buildRestoredObject(before, toManifest(before, { recreate }).manifest);
   const keepsAddresses = isKind(before, 'Service') && !recreate.includes('addresses');
   // A load balancer outside the cluster knows the node ports, which a manifest omits.
-  let sent = keepsAddresses ? { ...object, spec: getFields(before, 'spec') } : object;
-  let created: JsonObject | undefined;
-  while (created === undefined) {
-    try {
-      created = await create(sent);
-    } catch (error) {
-      const freed =
-        isKind(before, 'Service') && hasStatus(error, 422)
-          ? withoutRejectedAddress(sent, error.message)
-          : undefined;
-      if (freed === undefined) throw error;
-      // The address of a Service that exists again is taken too, which is an ordinary conflict.
-      if ((await findObject(api, buildObjectPath(step.change))) !== undefined) throw changedSincePlanError();
-      sent = freed;
-    }
-  }
-  if (keepsAddresses && sent['spec'] !== before['spec'])
-    reportLoss(step, 'Its old cluster IP or node port is taken, so it has a new one.');
+  const sent = keepsAddresses ? { ...object, spec: getFields(before, 'spec') } : object;
+  const path = `${buildObjectPath(step.change, true)}?fieldManager=${UNFINISHED_MANAGER}`;
+  const created = await sendWithFreeAddresses(context, step, sent, 'POST', path);
   if (lacksVolume)
     reportLoss(
       step,

@@ -3,12 +3,13 @@ import { getStringAtPath, type JsonObject, rankForApply } from '@etcd-kloset/kub
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { buildVolumePath, createOwnerFinder, type KubeApi, REQUESTS_AT_ONCE } from '../cluster/kube-api.ts';
 import { type ObjectChange } from '../incident/object-changes.ts';
-import { type ChangeRange } from '../incident/revert-command.ts';
+import { type ChangeRange } from '../incident/undo-command.ts';
 import { getMetadata, withFields } from '../objects/object-fields.ts';
 import { type RevertPlan } from '../plan/plan-revert.ts';
 import { buildObjectPath, isWrite, type Step } from '../plan/plan-step.ts';
 import { hasStatus, KubeStatusError, RevertError } from '../revert-error.ts';
 import { finishObject } from './finish-object.ts';
+import { verifySteps } from './verify-plan.ts';
 import { editObject, type WriteContext } from './write-context.ts';
 import { writeObject, type WrittenStep } from './write-object.ts';
 
@@ -16,6 +17,8 @@ export interface RevertOutcome {
   readonly written: ReadonlySet<ObjectChange>;
   /** What failed or was lost while writing. The problems of the plan are not repeated. */
   readonly problems: ReadonlyMap<ObjectChange, ReadonlySet<string>>;
+  /** How the objects differed from the plan when they were read again. */
+  readonly differences: ReadonlyMap<ObjectChange, string>;
   /** What this run has changed, including unfinished objects. Undefined if nothing was written. */
   readonly writes: ChangeRange | undefined;
 }
@@ -75,12 +78,12 @@ export async function writePlan(
   };
   const firstWrites = new Map<Step, WrittenStep>();
   const listWrites = (): RevertOutcome['writes'] => {
-    const changes = Array.from(firstWrites.values(), ({ step: { change, action } }) => ({
+    const changes = Array.from(firstWrites.values(), ({ step: { change, action, live }, object }) => ({
       place: change.place,
       type:
         action === 'create'
           ? ('created' as const)
-          : action === 'delete'
+          : action === 'delete' || getMetadata(object, 'uid') !== getMetadata(live, 'uid')
             ? ('deleted' as const)
             : ('changed' as const),
     }));
@@ -134,17 +137,19 @@ export async function writePlan(
 
   const writes = plan.steps.filter((step) => isWrite(step) && step.action !== 'delete');
   const deletions = plan.steps.filter(({ action }) => action === 'delete').reverse();
+  const recreation = writes.find(({ mayRecreate }) => mayRecreate);
   /** A deletion's answer has no revision, so the revisions of a list before and after it stand in. */
   const recordCurrentRevision = async (offset: number): Promise<void> => {
-    if (deletions.length === 0) return;
-    const list = await api.request('GET', `${buildObjectPath(deletions[0]!.change, true)}?limit=1`);
+    const step = deletions[0] ?? recreation;
+    if (step === undefined) return;
+    const list = await api.request('GET', `${buildObjectPath(step.change, true)}?limit=1`);
     recordRevision({
       metadata: { resourceVersion: String(Number(getMetadata(list, 'resourceVersion')) + offset) },
     });
   };
+  await recordCurrentRevision(1);
   await carryOutInOrder(writes.filter((step) => !createsInterceptor(step)));
   // A webhook that the incident created may be what refuses the other writes.
-  await recordCurrentRevision(1);
   await carryOutInOrder(deletions);
   await retryWaiting();
   await recordCurrentRevision(0);
@@ -153,7 +158,12 @@ export async function writePlan(
   await carryOutInOrder(writes.filter(createsInterceptor));
   await retryWaiting();
   for (const [step, error] of [...stillWaiting, ...waiting]) context.reportLoss(step, describeFailure(error));
-  return { written, problems, writes: listWrites() };
+  const finished = plan.steps.flatMap((step): WrittenStep[] => {
+    if (written.has(step.change)) return [firstWrites.get(step)!];
+    return step.action === 'none' && step.problems.length === 0 ? [{ step, object: step.live }] : [];
+  });
+  const differences = await verifySteps(context, finished, { waitMs, signal, losses: problems });
+  return { written, problems, differences, writes: listWrites() };
 }
 
 /** Webhooks, admission policies and API services return last, because they refuse requests until their pods run. */

@@ -1,0 +1,116 @@
+/* Lists the recent bursts for the command line and the API. The result names objects and fields, but has no values. */
+import { type CommandOptions, formatCount, suggestCommand } from '@etcd-kloset/errors';
+import { hasLabels } from '@etcd-kloset/kubernetes';
+import { formatObjectName, formatResource, getNamespace, isContainer } from '../objects/object-fields.ts';
+import { type Burst, groupWrites, isHelmRecord } from './bursts.ts';
+import { type ChangeType } from './classify-change.ts';
+import { type History } from './history.ts';
+import { createKeyFilter, type Selection } from './object-changes.ts';
+import { assignScopes, readWrites, type ScopedWrite } from './scoped-writes.ts';
+import { getAuthor } from './writes.ts';
+
+const MAX_BURSTS = 50;
+const MAX_CHANGES = 500;
+
+export interface BurstDocument {
+  time: string;
+  /** The last revision before the burst, and its own last one. */
+  from: number;
+  to: number;
+  scope: string;
+  namespaces: string[];
+  /** The first field manager. Kubernetes does not record who deleted an object. */
+  manager: string | undefined;
+  summary: string;
+  command: string;
+  objects: number;
+  changes: { object: string; change: ChangeType | 'replaced'; fields: string[] }[];
+}
+
+type ListSelection = Partial<Omit<Selection, 'prefixes' | 'keysInScope'>> & {
+  readonly scopes?: readonly string[];
+};
+
+/**
+ * A burst is listed whole if the selection matches one of its writes.
+ *
+ * @returns the newest bursts, oldest first, and how many there were in all
+ * @throws UsageError for an unknown kind
+ */
+export async function listBursts(
+  history: History,
+  commandOptions: CommandOptions['revert'],
+  { namespaces = [], kinds = [], names = [], labels = [], authors = [], scopes = [] }: ListSelection = {},
+): Promise<{ bursts: BurstDocument[]; total: number }> {
+  const { period, last } = history;
+  const selection = { prefixes: last.view.kubernetesPrefixes, namespaces, kinds, names, labels, authors };
+  const isSelectedKey = await createKeyFilter(history, selection);
+  const isSelected = (write: ScopedWrite): boolean =>
+    write.revision > period.from &&
+    write.revision <= period.to &&
+    isSelectedKey(write) &&
+    hasLabels({ metadata: { labels: write.labels } }, labels) &&
+    (scopes.length === 0 || scopes.includes(write.scope)) &&
+    (authors.length === 0 || authors.some((author) => author.toLowerCase() === getAuthor(write)));
+  const bursts = groupWrites(assignScopes(await readWrites(history), history)).filter(
+    (burst) => burst.some(isSelected) && listNetChanges(burst).length > 0,
+  );
+  return {
+    bursts: bursts.slice(-MAX_BURSTS).map((burst) => toBurstDocument(burst, commandOptions)),
+    total: bursts.length,
+  };
+}
+
+interface NetChange {
+  readonly first: ScopedWrite;
+  readonly type: ChangeType | 'replaced';
+  readonly fields: string[];
+}
+
+/** Compares each object at both ends of the burst. */
+function listNetChanges(burst: Burst): NetChange[] {
+  return [...Map.groupBy(burst, ({ key }) => key).values()].flatMap((writes): NetChange[] => {
+    const [first, isGone] = [writes[0]!, writes.at(-1)!.type === 'deleted'];
+    if (first.type === 'created') return isGone ? [] : [{ first, type: 'created', fields: [] }];
+    if (writes.some(({ type }) => type === 'deleted'))
+      return [{ first, type: isGone ? 'deleted' : 'replaced', fields: [] }];
+    return [{ first, type: 'changed', fields: [...new Set(writes.flatMap(({ fields }) => fields))] }];
+  });
+}
+
+const WORKLOADS = new Set(['deployments', 'statefulsets', 'daemonsets', 'cronjobs']);
+
+/** The lowest rank best explains a burst. */
+function rankChange({ first, type }: NetChange): number {
+  if (isHelmRecord(first)) return 4;
+  if (first.isConsequence) return 3;
+  if (isContainer(first.place) && type === 'deleted') return 0;
+  return WORKLOADS.has(first.place.resource) ? 1 : 2;
+}
+
+function toBurstDocument(burst: Burst, commandOptions: CommandOptions['revert']): BurstDocument {
+  const { scope, gap, atMs, revision } = burst[0]!;
+  const { from, to } = gap ?? { from: revision - 1, to: burst.at(-1)!.revision };
+  const changes = listNetChanges(burst);
+  const [{ first: main, type }] = changes.toSorted((a, b) => rankChange(a) - rankChange(b)) as [NetChange];
+  const created = changes.filter((change) => change.type === 'created');
+  // In a gap, an object may have been created long before the mistake. An object with a predecessor may be a slow
+  // replacement, unless Helm's records show where the deployment began.
+  const areNew =
+    gap === undefined && (burst.some(isHelmRecord) || created.every(({ first }) => !first.hasPredecessor));
+  const deleteCreated = (created.length > 0 && areNew) || undefined;
+  return {
+    time: new Date(atMs).toISOString(),
+    from,
+    to,
+    scope,
+    namespaces: [...new Set(burst.flatMap(({ place }) => getNamespace(place) ?? []))].sort(),
+    manager: burst.find(({ manager, isConsequence }) => manager !== undefined && !isConsequence)?.manager,
+    summary: `${main.kind.toLowerCase() || formatResource(main.place)} ${main.place.name!} ${type}${changes.length === 1 ? '' : `, and ${formatCount(changes.length - 1)} more`}`,
+    command: suggestCommand('revert', [`${from}..${to}`], { scope, deleteCreated, ...commandOptions }),
+    objects: changes.length,
+    changes: changes
+      .slice(0, MAX_CHANGES)
+      .map(({ first, type: change, fields }) => ({ object: formatObjectName(first.place), change, fields })),
+  };
+}
