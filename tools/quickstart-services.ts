@@ -7,6 +7,7 @@ import { backUp, type CloudEvent, createClient, events } from '@etcd-kloset/clie
 import { RedisServer, reserveFreePorts, type startReaper } from '@etcd-kloset/testing';
 
 export const SERVICES_PROGRAM = path.resolve(import.meta.dirname, '../apps/embedded/dist/main.js');
+const STEPS = ['backup.requested', 'backup.started', 'backup.progress', 'backup.committed'];
 
 interface Installation {
   /** The folder with the store `backups` and its key `owner.key`. */
@@ -67,29 +68,29 @@ async function requestBackupAndPrintEvents(api: {
     `$ curl --fail-with-body -X POST -H "Authorization: Bearer $KLOSET_KEY" "$KLOSET_API/clusters/demo/backups?wait=50"`,
   );
   const stop = new AbortController();
-  const printEvents = async (): Promise<void> => {
+  const received = new Map<string, CloudEvent>();
+  const receiveEvents = async (): Promise<void> => {
     for await (const { event } of events(api, { after: '0-0', cluster: 'demo', signal: stop.signal })) {
-      const step = describeStep(event);
-      if (step !== undefined) console.log(`  ${event.type.padEnd(17)} ${step}`);
-      if (event.type === 'backup.committed') return;
+      received.set(event.type, event);
+      if (received.has('backup.requested') && received.has('backup.committed')) return;
     }
   };
-  const [result] = await Promise.all([backUp(createClient(api), 'demo'), printEvents()]).finally(() =>
+  const [result] = await Promise.all([backUp(createClient(api), 'demo'), receiveEvents()]).finally(() =>
     stop.abort(),
   );
+  // Different processes publish the events, so they can arrive in another order than that of the steps.
+  for (const type of STEPS) {
+    const event = received.get(type);
+    if (event !== undefined) console.log(`  ${type.padEnd(17)} ${describeStep(event)}`);
+  }
   console.log(`200 OK: snapshot ${result.snapshot} is stored and verified at revision ${result.revision}.`);
 }
 
-function describeStep(event: CloudEvent): string | undefined {
+function describeStep(event: CloudEvent): string {
   if (event.type === 'backup.requested')
     return `The API added a job to the queue backups.${event.data.store}.`;
-  if (event.type === 'backup.started') return 'A snapshot worker took the job, and reads etcd.';
-  if (event.type === 'backup.progress') {
-    const { cut, stored } = event.data.progress.chunks;
-    return cut === 0
-      ? undefined
-      : `Chunks queued for the chunk workers: ${cut}. Uploaded by the storage writers: ${stored}.`;
-  }
-  if (event.type !== 'backup.committed') return undefined;
-  return `A snapshot worker found all chunks in the store (${event.data.result.chunks.total}), and committed the snapshot.`;
+  if (event.type === 'backup.started') return 'A snapshot worker took the job and read etcd.';
+  if (event.type === 'backup.progress')
+    return 'Chunk workers compressed and encrypted the new data, and storage writers uploaded it.';
+  return 'A snapshot worker found all chunks in the store and committed the snapshot.';
 }
