@@ -150,6 +150,14 @@ it('the first run asks for a heartbeat URL until it is valid, and later runs kee
   );
 });
 
+it('a BullMQ queue is refused as a channel of the hosts', async () => {
+  const notify = path.join(folder, 'queue.yaml');
+  writeFileSync(notify, 'webhooks: [{ name: payments, format: bullmq }]');
+  await expect(planNotificationChannels(createSession({ notify }), undefined)).rejects.toThrow(
+    'only the services deliver',
+  );
+});
+
 it('the store is asked for again after a typo', async () => {
   const host = { ...HOST, operations: { readSystemdVersion: () => Promise.resolve(257) } } as PlannedHost;
   const session: Session = {

@@ -165,6 +165,15 @@ frobnicate: 1
       'webhooks[0].events[0] is not one of backup.requested, ',
     ],
     ['webhooks: { a: 1 }', 'webhooks is not a list'],
+    ['webhooks: [{ name: a, format: bullmq, url: "https://s3cret" }]', 'webhooks[0].url is not a Redis URL'],
+    [
+      'webhooks: [{ name: a, format: bullmq }, { name: b, format: bullmq, queue: { name: a } }]',
+      'webhooks[1].queue is also the queue of another webhook',
+    ],
+    [
+      'redis: { url: "redis://a", prefix: own }\nwebhooks: [{ name: a, format: bullmq, queue: { prefix: "{own}" } }]',
+      'webhooks[0].queue.prefix is the prefix of the services’ own keys',
+    ],
     [
       'redis: { url: "redis://a", tls: { caFile: c } }',
       'redis.tls applies only to a Redis URL that begins with rediss://',
