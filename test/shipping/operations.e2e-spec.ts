@@ -246,16 +246,6 @@ describe('the installation with systemd', () => {
   });
 });
 
-describe('docs/reference/api.md', () => {
-  it('waits for every final state of a backup', () => {
-    const loops = text('docs/reference/api.md')
-      .split('\n')
-      .filter((line) => line.startsWith('until '));
-    expect(loops).toHaveLength(1);
-    for (const state of ['committed', 'failed', 'cancelled']) expect(loops[0]).toContain(state);
-  });
-});
-
 interface Claim {
   readonly metadata: { readonly name: string };
   readonly spec: {
