@@ -1,5 +1,6 @@
 import {
   CLOCK_MARGIN_MS,
+  type ClusterListing,
   getObservationTimeMs,
   type SnapshotSummary,
   ensurePruneFence,
@@ -85,7 +86,7 @@ export async function buildSnapshotDraft(
         scannedContent,
       );
   }
-  await prepareRequestedBackup(options);
+  await prepareRequestedBackup(options, parent.listing);
   options.signal?.throwIfAborted();
   const { time, isDoubted: isKnownCorrupt } = options.facts;
   const timeAfterParent = chooseIdTimeAfterParent(
@@ -141,11 +142,15 @@ export async function buildSnapshotDraft(
   };
 }
 
-async function prepareRequestedBackup({ cluster, facts: { keepForMs }, warn }: RecordOptions): Promise<void> {
-  if (keepForMs === undefined) return;
-  await ensurePruneFence(cluster);
+async function prepareRequestedBackup(
+  { cluster, facts: { keepForMs = 0 }, warn }: RecordOptions,
+  { fences }: ClusterListing,
+): Promise<void> {
+  if (keepForMs === 0) return;
+  await ensurePruneFence(cluster, fences);
+  if (keepForMs <= DEFAULT_KEEP_FOR_MS) return;
   const { maxKeepForMs = DEFAULT_MAX_KEEP_FOR_MS } = (await readPolicy(cluster)).policy ?? {};
-  if (keepForMs > Math.max(maxKeepForMs, DEFAULT_KEEP_FOR_MS))
+  if (keepForMs > maxKeepForMs)
     warn?.(
       `the policy keeps a requested backup for at most ${formatPolicyDuration(maxKeepForMs)}. To keep this one for longer, pin it`,
     );

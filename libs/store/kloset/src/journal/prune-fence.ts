@@ -12,9 +12,14 @@ type Folder = Pick<Cluster, 'store' | 'id'>;
 const POLICY_WITNESSES = 'policies/';
 const CONTENT = Buffer.from('Prune this cluster with a release after 0.4.\n');
 
-/** Call this before storing anything that promises to keep data. @throws StorageError */
-export async function ensurePruneFence(folder: Folder): Promise<void> {
-  if (!(await hasFence(folder, RETENTION_FENCE)))
+/**
+ * Call this before storing anything that promises to keep data.
+ *
+ * @param listedFences the `fences` of a recent listing, which save a request
+ * @throws StorageError
+ */
+export async function ensurePruneFence(folder: Folder, listedFences: readonly string[] = []): Promise<void> {
+  if (!listedFences.includes(RETENTION_FENCE) && !(await hasFence(folder, RETENTION_FENCE)))
     await folder.store.storage.put(pruneFenceName(folder.id, RETENTION_FENCE), CONTENT);
 }
 
