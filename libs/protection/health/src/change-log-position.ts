@@ -122,7 +122,7 @@ export async function advanceChangeLog(
   };
 }
 
-function findLastStoredMs(objects: readonly { readonly modified: Date }[]): number {
+export function findLastStoredMs(objects: readonly { readonly modified: Date }[]): number {
   return objects.reduce((latestMs, { modified }) => Math.max(latestMs, +modified), 0);
 }
 

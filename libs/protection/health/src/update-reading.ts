@@ -2,8 +2,8 @@
  * The one incremental reader, for the hosts and the API. It keeps the result of `readStoredEvidence` and the list of snapshots
  * current with three listings.
  *
- * This file detects no problem. It only recognizes the changes that cannot open or close one: the next scheduled
- * snapshot and the next ordinary segments. After any other change, it reads the cluster again.
+ * This file detects no problem. It only recognizes the changes that cannot open or close one: the next ordinary
+ * snapshots and segments. After any other change, it reads the cluster again.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { hash } from 'node:crypto';
@@ -19,9 +19,12 @@ import {
   listClustersWithChangeLog,
   listJournal,
   listWithinMemoryLimit,
-  parseIdTime,
   parseObjectName,
-  readSummaryAndEpoch,
+  chunkName,
+  decryptRecordSummary,
+  type NeededObject,
+  readRecordWithoutDecrypting,
+  tableName,
   SKEW_MS,
   SMALL_FOLDER_OBJECTS,
   snapshotRecordName,
@@ -31,7 +34,12 @@ import {
   readConfirmations,
 } from '@etcd-kloset/kloset';
 import { type ObjectInfo } from '@etcd-kloset/storage';
-import { advanceChangeLog, type ChangeLogPosition, readChangeLogPosition } from './change-log-position.ts';
+import {
+  advanceChangeLog,
+  type ChangeLogPosition,
+  findLastStoredMs,
+  readChangeLogPosition,
+} from './change-log-position.ts';
 import { toClusterEvidence } from './cluster-evidence.ts';
 import { lacksRequiredHostFiles } from './problems/host-files.ts';
 import { listProblems } from './problems/list-problems.ts';
@@ -46,6 +54,11 @@ import { addKeptSnapshot, type KeptSnapshots, readKeptSnapshots } from './kept-s
 import { addRestores, readStoredResults, type StoredResult } from './stored-results.ts';
 import { chooseSentinels, hasLostSentinel, listLostRecords } from './unannounced-changes.ts';
 
+interface WatchedFolder {
+  readonly prefix: string;
+  readonly after?: string | undefined;
+}
+
 /** The evidence about a cluster, and what is needed to tell whether it still holds. */
 export interface ClusterReading {
   readonly stored: StoredEvidence;
@@ -59,7 +72,7 @@ export interface ClusterReading {
   readonly epoch: number;
   readonly journal: { readonly since: Date; readonly digest: string };
   /** The watched objects: the newest snapshot records, or all objects of a small folder, whose changes the journal does not announce. */
-  readonly folder: { readonly prefix: string; readonly after?: string | undefined; readonly digest: string };
+  readonly folder: WatchedFolder & { readonly digest: string; readonly lastStoredMs: number };
   readonly reportsDigest: string;
   readonly sentinels: readonly ObjectInfo[];
   readonly changeLog: ChangeLogPosition;
@@ -77,8 +90,17 @@ const UNANNOUNCED_ENDS: readonly ProblemCode[] = [
 ];
 /** How often the reports, the damage notes and the older records are listed. A worker can die before it announces a report. */
 const SWEEP_MS = 19 * 60_000;
-/** A snapshot that follows its parent sooner than this was probably taken by hand, to fix something. */
-const MIN_SCHEDULED_GAP_MS = 4 * 60_000;
+/** A new snapshot's summary is enough to tell whether these problems remain open. */
+const JUDGED_BY_SUMMARY: readonly ProblemCode[] = [
+  'backup.due',
+  'backup.too-old',
+  'certificate.expiring',
+  'drill.failed',
+  'drill.overdue',
+  'maintenance.failed',
+  'schedule.paused',
+];
+const BACKUP_OBJECT_KINDS = ['chunk', 'snapshot', 'table'];
 
 interface UpdateOptions extends ReadOptions {
   /** Reads the whole cluster, whatever has changed. */
@@ -156,7 +178,7 @@ async function readCompletely(
     sentinels: await chooseSentinels(cluster, stored.restorable?.id),
     folder: {
       ...watched,
-      digest: digest(objects.filter(({ name }) => name.startsWith(prefix) && name > after)),
+      ...describeListing(objects.filter(({ name }) => name.startsWith(prefix) && name > after)),
     },
     changeLog,
   };
@@ -183,14 +205,22 @@ async function advance(
   if (await hasUnannouncedChange(cluster, previous, options)) return undefined;
 
   const objects = await listObjects(cluster, folder);
-  if (digest(objects) !== folder.digest) {
-    const { kind, id } = parseObjectName(objects.at(-1)?.name ?? '');
-    if (kind !== 'snapshot' || digest(objects.slice(0, -1)) !== folder.digest) return undefined;
-    if (problems.some(({ code }) => code !== 'drill.overdue')) return undefined;
-    const record = await ignoreObjectError(readSummaryAndEpoch(cluster, id));
-    if (record?.epoch !== cluster.ring.epoch || !isScheduledSuccessor(record.summary, stored, options))
+  const added = objects.filter(({ modified }) => +modified > folder.lastStoredMs);
+  if (digest(objects.filter((object) => !added.includes(object))) !== folder.digest) return undefined;
+  const isSmallFolder = folder.prefix === clusterPrefix(cluster.id);
+  if (added.length > 0) {
+    if (stored.newest === undefined || (isSmallFolder && objects.length > SMALL_FOLDER_OBJECTS))
       return undefined;
-    const { summary } = record;
+    if (added.some(({ name }) => !BACKUP_OBJECT_KINDS.includes(parseObjectName(name).kind))) return undefined;
+    if (problems.some(({ code }) => !JUDGED_BY_SUMMARY.includes(code))) return undefined;
+  }
+  for (const { name, modified } of added) {
+    const { kind, id } = parseObjectName(name);
+    if (kind !== 'snapshot') continue;
+    const summary = await ignoreObjectError(
+      readCompleteSummary(cluster, id, isSmallFolder ? objects : undefined),
+    );
+    if (summary === undefined || !isOrdinarySuccessor(summary, stored, options)) return undefined;
     stored = {
       ...stored,
       newest: summary,
@@ -200,7 +230,7 @@ async function advance(
       retiredAt: undefined,
       oldKeyRetiresAt: undefined,
     };
-    snapshots = addKeptSnapshot(snapshots, summary, objects.at(-1)!.modified);
+    snapshots = addKeptSnapshot(snapshots, summary, modified);
   }
 
   const advanced = await advanceChangeLog(
@@ -231,7 +261,7 @@ async function advance(
             entries.filter(({ time }) => +time >= +previous.checkedAt - JOURNAL_TOLERANCE_MS),
           ),
     checkedAt: now,
-    folder: { ...folder, digest: digest(objects) },
+    folder: { ...folder, ...describeListing(objects) },
     changeLog: advanced.position,
   };
 }
@@ -254,15 +284,32 @@ async function hasUnannouncedChange(
   );
 }
 
-/** Whether a snapshot is verified, on time, and differs from the newest known one only in ordinary writes. */
-function isScheduledSuccessor(
+/**
+ * @param folderListing all objects of the cluster, if they were listed
+ * @returns undefined if the snapshot has another key epoch, or needs an object that is not listed
+ */
+async function readCompleteSummary(
+  cluster: Cluster,
+  id: string,
+  folderListing: readonly ObjectInfo[] | undefined,
+): Promise<SnapshotSummary | undefined> {
+  const record = await readRecordWithoutDecrypting(cluster, id);
+  const isMissing = ({ kind, digest, size }: NeededObject): boolean => {
+    const name = (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest);
+    return folderListing?.some((object) => object.name === name && object.size === size) === false;
+  };
+  return record.epoch !== cluster.ring.epoch || record.neededObjects.some(isMissing)
+    ? undefined
+    : decryptRecordSummary(cluster, id, record);
+}
+
+/** Whether a snapshot is verified, and differs from the newest known one only in ordinary writes. */
+function isOrdinarySuccessor(
   next: SnapshotSummary,
   { newest, restorable, policy }: StoredEvidence,
   options: ReadOptions,
 ): boolean {
-  if (newest?.parent === undefined || next.parent !== newest.id || restorable?.id !== newest.id) return false;
-  const gapMs = Date.parse(next.time) - Date.parse(newest.time);
-  const previousGapMs = Date.parse(newest.time) - +parseIdTime(newest.parent);
+  if (newest === undefined || next.parent !== newest.id || restorable?.id !== newest.id) return false;
   const describe = (summary: SnapshotSummary): unknown[] => [
     summary.source,
     summary.encoding,
@@ -277,20 +324,21 @@ function isScheduledSuccessor(
     next.etcd.linkedRevision !== 0 &&
     next.revision >= newest.revision &&
     !isExtraBaseSnapshot(next) &&
-    gapMs >= Math.max(MIN_SCHEDULED_GAP_MS, 0.8 * previousGapMs) &&
+    next.time >= newest.time &&
     Date.parse(next.time) <= +options.now + SKEW_MS &&
     isDeepStrictEqual(describe(next), describe(newest)) &&
     findKeyLosses([newest, next], chooseMassDeletionPolicy(policy, options)).length === 0
   );
 }
 
-async function listObjects(
-  { store }: Cluster,
-  { prefix, after }: Omit<ClusterReading['folder'], 'digest'>,
-): Promise<ObjectInfo[]> {
+async function listObjects({ store }: Cluster, { prefix, after }: WatchedFolder): Promise<ObjectInfo[]> {
   const objects: ObjectInfo[] = [];
   for await (const object of listWithinMemoryLimit(store.storage, prefix, { after })) objects.push(object);
   return objects;
+}
+
+function describeListing(objects: readonly ObjectInfo[]): { digest: string; lastStoredMs: number } {
+  return { digest: digest(objects), lastStoredMs: findLastStoredMs(objects) };
 }
 
 function digestJournal(entries: readonly JournalObject[]): string {
