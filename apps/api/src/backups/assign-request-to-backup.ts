@@ -19,6 +19,7 @@ import { ApiError } from '../api-error.ts';
 import { type JobView } from '../contract/routes/backups.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { ClusterBackupQueue } from './cluster-backup-queue.ts';
+import { addClusterJob } from './cluster-jobs.ts';
 import { describeJob } from './job-view.ts';
 
 /** The backup to which a request was assigned. */
@@ -75,6 +76,7 @@ export async function assignRequestToBackup(
     },
     { traceparent: getActiveTraceparent() },
   );
+  await addClusterJob(redis, queue, { backup: backupId, cluster: name });
   return { backup: backupId, store, joined };
 }
 

@@ -78,7 +78,11 @@ export class BackupsService {
     query: InputOf<typeof routes.listBackups>['query'],
   ): Promise<Page<JobView>> {
     const { name } = await this.clusterAccess.requireCluster(caller, clusterName);
-    const filter = { states: query.state, isWanted: ({ cluster }: { cluster: string }) => cluster === name };
+    const filter = {
+      cluster: name,
+      states: query.state,
+      isWanted: ({ cluster }: { cluster: string }) => cluster === name,
+    };
     return this.#readJobPage(filter, query);
   }
 
@@ -87,7 +91,7 @@ export class BackupsService {
     const isWanted = ({ cluster }: { cluster: string }): boolean =>
       (query.cluster === undefined || cluster === query.cluster) &&
       this.clusterAccess.maySee(caller, cluster);
-    return this.#readJobPage({ states: query.state, isWanted }, query);
+    return this.#readJobPage({ cluster: query.cluster, states: query.state, isWanted }, query);
   }
 
   async read(caller: Principal, id: string): Promise<JobView> {

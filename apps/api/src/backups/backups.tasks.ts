@@ -2,7 +2,6 @@ import { Staging } from '@etcd-kloset/jobs/internal';
 import { Inject, Injectable, type OnApplicationShutdown } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
-import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { startBackupFinalizer } from './finalize-backups.ts';
 import { sweepStagingPeriodically } from './sweep-staging.ts';
 
@@ -10,17 +9,12 @@ import { sweepStagingPeriodically } from './sweep-staging.ts';
 @Injectable()
 export class BackupTasks extends BackgroundService implements OnApplicationShutdown {
   @Inject(BACKGROUND_QUEUES) private readonly backgroundQueues!: Queues;
-  @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(Staging) private readonly staging!: Staging;
 
   protected start(): BackgroundTask[] {
     const { redis, metrics, log } = this.boot;
     return [
-      startBackupFinalizer(
-        this.backgroundQueues,
-        { redis, staging: this.staging, metrics, log },
-        (store, cluster) => this.indexRefresh.readReportedChanges({ store, cluster }),
-      ),
+      startBackupFinalizer(this.backgroundQueues, { redis, staging: this.staging, metrics, log }),
       sweepStagingPeriodically(this.boot, this.staging, this.backgroundQueues),
     ];
   }

@@ -16,7 +16,7 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { isExtraBaseSnapshot } from '@etcd-kloset/kloset';
 import { labelsSchema } from '@etcd-kloset/platform';
-import { pollUntil } from '@etcd-kloset/timing';
+import { HOUR_MS, pollUntil } from '@etcd-kloset/timing';
 import { type Job } from 'bullmq';
 import { ApiError } from '../api-error.ts';
 import { type BackupsQueue, promoteJob } from '../queues/queues.ts';
@@ -210,7 +210,10 @@ export class ClusterBackupQueue {
 
 /** Starts every waiting backup in the queue whose predecessors have ended. */
 export async function startUnblockedBackups(redis: RedisHandle, queue: BackupsQueue): Promise<void> {
-  for (const job of (await orRedisError(queue.getDelayed())) as (QueuedJob | undefined)[]) {
+  // Jobs that are due sooner mostly wait for their jitter, and start by themselves. BullMQ's scores are 4096ths of a millisecond.
+  const minScore = (Date.now() + HOUR_MS) * 4096;
+  for (const id of await orRedisError(redis.client.zrangebyscore(queue.toKey('delayed'), minScore, '+inf'))) {
+    const job = await orRedisError(queue.getJob(id));
     if (job !== undefined && waitsForEarlierBackup(job))
       await new ClusterBackupQueue(redis, queue, job.data).startIfFirstInQueue(job);
   }

@@ -14,77 +14,72 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { type Background, type Boot, startBackgroundLoop } from '@etcd-kloset/platform';
 import { type Job } from 'bullmq';
-import { type BackupsQueue, listenForFinishedJobs, type Queues } from '../queues/queues.ts';
+import { type BackupsQueue, type Queues } from '../queues/queues.ts';
+import { shareFinishedJobs } from '../queues/share-finished-jobs.ts';
 import { ClusterBackupQueue, startUnblockedBackups } from './cluster-backup-queue.ts';
+import { addClusterJob, addEarlierJobs } from './cluster-jobs.ts';
 
 const POLL_INTERVAL_MS = 60_000;
-/** Tolerance for the clock of Redis, which assigns the event ids. */
-const OVERLAP_MS = 60_000;
 /** Tolerance for the clocks of workers, which record when a job finished. */
 const CLOCK_SKEW_MS = 10 * 60_000;
 /** Jobs that finished longer ago than this are no longer reconciled. */
 const LOOK_BACK_MS = 7 * 24 * 3600 * 1000;
-const BATCH = 100;
+const BATCH = 1000;
 
 /**
- * Makes sure that every finished backup gets its final event. It reacts to BullMQ's events, and also
- * reconciles finished jobs at startup and once a minute.
+ * Makes sure that every finished backup gets its final event. One replica reacts to BullMQ's event, and each also looks
+ * for missed jobs at startup and once a minute.
  */
-export function startBackupFinalizer(
-  queues: Queues,
-  context: FinalizeContext,
-  /** Called as soon as a backup is committed. */
-  onCommitted: (store: string, cluster: string) => Promise<void>,
-): Background {
+export function startBackupFinalizer(queues: Queues, context: FinalizeContext): Background {
   const { log, redis } = context;
-  const listenerClosers = [...queues.backups.values()].map((queue) => {
-    // Set the start position explicitly. By default BullMQ starts at the time of each connection, so a reconnect would
-    // miss events.
-    const lastEventId = `${Date.now() - OVERLAP_MS}-0`;
-    return listenForFinishedJobs(redis, queue, log, { lastEventId }, (backupId, state) => {
-      finalizeById(queue, backupId, context).catch((error: unknown) => {
-        log.warn('Could not finalize a backup yet.', { backup: backupId, error });
-      });
-      if (state === 'failed') return;
-      notifyCommitted(queue, backupId, onCommitted).catch((error: unknown) => {
-        log.debug('Could not index a new snapshot. The next scan of its store will find it.', {
-          backup: backupId,
-          error,
-        });
-      });
-    });
-  });
+  const listeners = [...queues.backups.values()].map((queue) =>
+    shareFinishedJobs(redis, queue, log, (backupIds) =>
+      finalizeUnlessFinalized(context, queue, backupIds).catch((error: unknown) => {
+        log.warn('Could not finalize a backup yet.', { error });
+      }),
+    ),
+  );
   const pollingLoop = startBackgroundLoop(
     { name: 'finished backups', log, everyMs: POLL_INTERVAL_MS },
     async (signal) => {
       for (const [store, queue] of queues.backups) {
         signal.throwIfAborted();
         await startUnblockedBackups(redis, queue);
+        await addEarlierJobs(redis, queue, signal);
         await finalizeMissedBackups(redis, store, queue, context);
       }
     },
   );
   return {
     async stop() {
-      await Promise.all([pollingLoop.stop(), ...listenerClosers.map((close) => close())]);
+      await Promise.all([pollingLoop, ...listeners].map((task) => task.stop()));
     },
   };
 }
 
-async function notifyCommitted(
+/** One job's error does not block the other jobs. @throws the first error */
+async function finalizeUnlessFinalized(
+  context: FinalizeContext,
   queue: BackupsQueue,
-  id: string,
-  onCommitted: (store: string, cluster: string) => Promise<void>,
+  backupIds: readonly string[],
 ): Promise<void> {
-  const job = await queue.getJob(id);
-  if (job !== undefined) await onCommitted(job.data.store, job.data.cluster);
-}
-
-async function finalizeById(queue: BackupsQueue, id: string, context: FinalizeContext): Promise<void> {
-  const foundJob = await jobWithState(queue, id);
-  // A failed attempt that will be retried does not finish the backup.
-  if (foundJob?.state === 'completed' || foundJob?.state === 'failed')
-    await finalizeBackup(context, queue, foundJob.job, foundJob.state);
+  const { redis } = context;
+  const errors: unknown[] = [];
+  for (let offset = 0; offset < backupIds.length; offset += BATCH) {
+    const batch = backupIds.slice(offset, offset + BATCH);
+    const markers = await orRedisError(redis.client.mget(batch.map((id) => buildMarkerKey(redis, id))));
+    for (const id of batch.filter((_, index) => markers[index] !== FINALIZED)) {
+      try {
+        const foundJob = await jobWithState(queue, id);
+        // A failed attempt that will be retried does not finish the backup.
+        if (foundJob?.state === 'completed' || foundJob?.state === 'failed')
+          await finalizeBackup(context, queue, foundJob.job, foundJob.state);
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+  }
+  if (errors.length > 0) throw errors[0];
 }
 
 /**
@@ -103,29 +98,22 @@ async function finalizeMissedBackups(
     Number((await orRedisError(redis.client.get(reconciledAtRedisKey))) ?? 0) - CLOCK_SKEW_MS,
     now - LOOK_BACK_MS,
   );
-  let firstFailure: { readonly error: unknown } | undefined;
-  for (const state of ['completed', 'failed'] as const) {
-    const ids = await orRedisError(redis.client.zrangebyscore(queue.toKey(state), sinceMs, '+inf'));
-    for (let offset = 0; offset < ids.length; offset += BATCH) {
-      const jobs = await Promise.all(ids.slice(offset, offset + BATCH).map((id) => queue.getJob(id)));
-      for (const job of jobs) {
-        if (job === undefined) continue;
-        // One failure must not block the other jobs. The next reconciliation tries this job again.
-        await finalizeBackup(context, queue, job, state).catch(
-          (error: unknown) => (firstFailure ??= { error }),
-        );
-      }
-    }
-  }
-  if (firstFailure !== undefined) throw firstFailure.error;
+  const backupIds = await Promise.all(
+    ['failed', 'completed'].map((state) =>
+      orRedisError(redis.client.zrangebyscore(queue.toKey(state), sinceMs, '+inf')),
+    ),
+  );
+  await finalizeUnlessFinalized(context, queue, backupIds.flat());
   await orRedisError(redis.client.set(reconciledAtRedisKey, now));
 }
 
 /**
- * How long Redis remembers that a backup was counted in the metrics. It exceeds `LOOK_BACK_MS`, so no backup is counted
- * twice.
+ * How long Redis remembers that a backup was finalized. It exceeds `LOOK_BACK_MS`, so no backup is counted twice in the
+ * metrics.
  */
-const COUNTED_MS = 8 * 24 * 3600 * 1000;
+const MARKER_MS = 8 * 24 * 3600 * 1000;
+/** Release 0.5 writes another value, and does not add the job to those of its cluster. */
+const FINALIZED = '2';
 
 interface FinalizeContext {
   readonly redis: RedisHandle;
@@ -136,7 +124,7 @@ interface FinalizeContext {
 
 /**
  * Emits the final events of a finished backup, frees its staged chunks and starts the cluster's next backup.
- * It is idempotent, because the worker normally does most of this itself and every replica repeats it.
+ * It is idempotent, because the worker normally does most of this itself, and two replicas can do it at once.
  */
 export async function finalizeBackup(
   context: FinalizeContext,
@@ -147,16 +135,15 @@ export async function finalizeBackup(
   const { redis, staging } = context;
   const { backup: backupId, cluster, store, attempt } = job.data;
   const { result, error, events } = await backupOutcome(redis, job, state);
-  await emitEventsOnce(redis, events);
-  if (await claimBackupForMetrics(redis, backupId)) {
+  if (error !== undefined && error.code !== 'backup.cancelled') {
+    const finishedAt = new Date(job.finishedOn ?? Date.now()).toISOString();
+    await recordFailedBackup(redis, store, { cluster, backup: backupId, at: finishedAt, error });
+  }
+  await Promise.all([emitEventsOnce(redis, events), addClusterJob(redis, queue, job.data)]);
+  // If this replica dies after the marker, `startUnblockedBackups` and the sweep of the staging area do the rest.
+  if (await markFinalized(redis, backupId)) {
     if (error === undefined) logAndCountCommitted(context, job.data, result);
-    else {
-      logAndCountFailed(context, job.data, error);
-      if (error.code !== 'backup.cancelled') {
-        const finishedAt = new Date(job.finishedOn ?? Date.now()).toISOString();
-        await recordFailedBackup(redis, store, { cluster, backup: backupId, at: finishedAt, error });
-      }
-    }
+    else logAndCountFailed(context, job.data, error);
   }
   await new ClusterBackupQueue(redis, queue, job.data).startNextIfReady();
   if (attempt !== undefined) await staging.endAttempt(backupId, attempt);
@@ -197,8 +184,12 @@ function logAndCountFailed(
   else log.warn('A backup failed.', { ...logFields, error: failureToError(failure) });
 }
 
-/** True for exactly one replica, so that each backup is counted once. */
-async function claimBackupForMetrics({ client, prefix }: RedisHandle, backupId: string): Promise<boolean> {
-  const claimReply = client.set(keys.emitted(prefix, `${backupId}/counted`), '1', 'PX', COUNTED_MS, 'NX');
-  return (await orRedisError(claimReply)) === 'OK';
+/** @returns true for exactly one replica, so that each backup is counted once */
+async function markFinalized(redis: RedisHandle, backupId: string): Promise<boolean> {
+  const earlierMarker = redis.client.set(buildMarkerKey(redis, backupId), FINALIZED, 'PX', MARKER_MS, 'GET');
+  return (await orRedisError(earlierMarker)) === null;
+}
+
+function buildMarkerKey({ prefix }: RedisHandle, backupId: string): string {
+  return keys.emitted(prefix, `${backupId}/counted`);
 }

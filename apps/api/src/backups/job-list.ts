@@ -1,12 +1,15 @@
-import { type BackupJob, isFinished, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { type BackupJob, isFinished, jobWithState, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type Job, type JobState, type Queue } from 'bullmq';
 import * as z from 'zod';
 import { type JobView } from '../contract/routes/backups.ts';
 import { decodeCursor, encodeCursor, type Page, type PageRequest } from '../http/pagination.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
+import { listClusterJobIds } from './cluster-jobs.ts';
 import { describeJob } from './job-view.ts';
 
 interface JobFilter {
+  /** Only the jobs of this cluster are read. */
+  readonly cluster?: string | undefined;
   readonly isWanted: (job: Pick<BackupJob, 'cluster'>) => boolean;
   readonly states: readonly JobView['state'][] | undefined;
 }
@@ -55,19 +58,23 @@ async function* iterateAllJobs(
   after: Position | undefined,
 ): AsyncGenerator<readonly [ListedJob, JobView]> {
   const isStateWanted = (state: JobView['state']): boolean => filter.states?.includes(state) ?? true;
-  const jobIterators = [
-    ...(after?.part === 'ended' ? [] : [iterateUnfinishedJobs(queues, after)]),
-    ...((['committed', 'failed', 'cancelled'] as const).some(isStateWanted)
-      ? [
-          iterateFinishedJobs(
-            redis,
-            queues,
-            ['completed', 'failed'],
-            after?.part === 'ended' ? after : undefined,
-          ),
-        ]
-      : []),
-  ];
+  const clusterJobs =
+    filter.cluster === undefined ? undefined : await listClusterJobs(redis, queues, filter.cluster, after);
+  const jobIterators = clusterJobs
+    ? [clusterJobs]
+    : [
+        ...(after?.part === 'ended' ? [] : [iterateUnfinishedJobs(queues, after)]),
+        ...((['committed', 'failed', 'cancelled'] as const).some(isStateWanted)
+          ? [
+              iterateFinishedJobs(
+                redis,
+                queues,
+                ['completed', 'failed'],
+                after?.part === 'ended' ? after : undefined,
+              ),
+            ]
+          : []),
+      ];
   for (const jobIterator of jobIterators) {
     for await (const batch of jobIterator) {
       const views = await Promise.all(
@@ -88,6 +95,52 @@ async function describeJobIfMatching(
   const job = await queue.getJob(id);
   if (job === undefined || !filter.isWanted(job.data)) return undefined;
   return describeJob(redis, { job, queue }, state);
+}
+
+/** Returns the jobs of one cluster in batches, or undefined if they are not known separately. */
+async function listClusterJobs(
+  redis: RedisHandle,
+  queues: readonly BackupsQueue[],
+  cluster: string,
+  after: Position | undefined,
+): Promise<ListedJob[][] | undefined> {
+  const jobs: ListedJob[] = [];
+  for (const queue of queues) {
+    const ids = await listClusterJobIds(redis, queue, cluster);
+    if (ids === undefined) return undefined;
+    if (ids.length > 0) jobs.push(...(await locateJobs(redis, queue, ids)));
+  }
+  const selectPart = (part: Position['part']): ListedJob[] =>
+    jobs
+      .filter(
+        (job) => toListPosition(job).part === part && (after?.part !== part || isAfterCursor(job, after)),
+      )
+      .sort(compareNewestFirst);
+  const ordered = [...(after?.part === 'ended' ? [] : selectPart('open')), ...selectPart('ended')];
+  return Array.from({ length: Math.ceil(ordered.length / BATCH) }, (_, index) =>
+    ordered.slice(index * BATCH, (index + 1) * BATCH),
+  );
+}
+
+/** Finds the state and the position of each job that still exists. Finished jobs are not loaded for that. */
+async function locateJobs(
+  redis: RedisHandle,
+  queue: BackupsQueue,
+  ids: readonly string[],
+): Promise<ListedJob[]> {
+  const [completedAt, failedAt] = await Promise.all(
+    ['completed', 'failed'].map((state) => redis.client.zmscore(queue.toKey(state), [...ids])),
+  );
+  const jobs = await Promise.all(
+    ids.map(async (id, index): Promise<ListedJob | undefined> => {
+      if (completedAt![index] !== null)
+        return { id, queue, state: 'completed', at: Number(completedAt![index]) };
+      if (failedAt![index] !== null) return { id, queue, state: 'failed', at: Number(failedAt![index]) };
+      const found = await jobWithState(queue, id);
+      return found && { id, queue, state: found.state, at: found.job.finishedOn ?? found.job.timestamp };
+    }),
+  );
+  return jobs.filter((job) => job !== undefined);
 }
 
 /** There are few unfinished backups, so all of them are loaded. */

@@ -191,8 +191,16 @@ export async function verifyResultsAgainstIndex(
 ): Promise<JobView[]> {
   const unindexedJobs = jobs.filter((job) => findContradictingProof(storeIndex, job) === 'missing');
   // A snapshot that was just committed may not be indexed yet.
-  const stores = new Set(unindexedJobs.map(({ store }) => store));
-  await Promise.all(Array.from(stores, (store) => indexRefresh.readReportedChanges({ store })));
+  await Promise.all(
+    Array.from(
+      Map.groupBy(unindexedJobs, ({ store }) => store),
+      ([store, [first, ...others]]) =>
+        indexRefresh.readReportedChanges({
+          store,
+          cluster: others.every(({ cluster }) => cluster === first!.cluster) ? first!.cluster : undefined,
+        }),
+    ),
+  );
   return jobs.map((job) => {
     const contradictingProof = findContradictingProof(storeIndex, job);
     return contradictingProof === undefined

@@ -2,8 +2,7 @@ import { startBackgroundLoop } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { ReadingsService } from '../store-index/readings.service.ts';
-import { BACKGROUND_QUEUES, listenForFinishedJobs, type Queues } from '../queues/queues.ts';
-import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
+import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { CopiesService } from './copies.service.ts';
 import { queueDueCopies } from './reconcile-copies.ts';
@@ -15,13 +14,12 @@ import { listReplications } from './replication-targets.ts';
 export class CopyTasks extends BackgroundService {
   @Inject(BACKGROUND_QUEUES) private readonly backgroundQueues!: Queues;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
-  @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(CopiesService) private readonly copies!: CopiesService;
   @Inject(ReadingsService) private readonly readings!: ReadingsService;
 
   protected start(): BackgroundTask[] {
     const { boot, storeIndex, readings } = this;
-    const { config, log, redis, stores } = boot;
+    const { config, log, stores } = boot;
     const { isCopyDue, comparisons } = this.copies;
     const context = { boot, storeIndex, readings, isCopyDue };
     const replications = listReplications(config);
@@ -46,21 +44,6 @@ export class CopyTasks extends BackgroundService {
         if (comparison !== undefined) comparisons.set(`${from}/${to}`, comparison);
       }
     });
-    const listeners = [...this.backgroundQueues.copies].map(([store, queue]) => ({
-      stop: listenForFinishedJobs(redis, queue, log, {}, (copy, state) => {
-        if (state === 'failed') return;
-        queue
-          .getJob(copy)
-          .then((job) => job && this.indexRefresh.readReportedChanges({ store, cluster: job.data.cluster }))
-          .then(() => loop.wake())
-          .catch((error: unknown) => {
-            log.debug('Could not index a new copy. The next scan of its store will find it.', {
-              copy,
-              error,
-            });
-          });
-      }),
-    }));
-    return [loop, ...recorders, ...listeners];
+    return [loop, ...recorders];
   }
 }

@@ -5,7 +5,7 @@ import {
   type StoreEvidence,
 } from '@etcd-kloset/health';
 import {
-  backupResultSchema,
+  deriveEventId,
   emitEvent,
   emitOnce,
   IDENTIFIED_TYPES,
@@ -16,6 +16,8 @@ import {
   recentArrivals,
   recordMassDeletion,
   type RedisHandle,
+  suppressEvent,
+  wasCommitEmitted,
 } from '@etcd-kloset/jobs/internal';
 import { BOOT, type Boot } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
@@ -39,8 +41,8 @@ import { REDIS } from '../redis/redis-monitor.ts';
 
 /** An older snapshot is no news. Redis remembers the ids of events for longer. */
 const MAX_AGE_MS = 24 * 3_600_000;
-/** The tolerated skew between the clocks of workers. */
-const SKEW_MS = 10 * 60_000;
+/** A snapshot that arrives this shortly before an upgrade may not have been announced. Workers' reports last longer. */
+const UPGRADE_MS = 2 * 60_000;
 
 export interface Round {
   readonly list: ProblemList;
@@ -64,21 +66,34 @@ export class DerivedEventsService {
   readonly #handled = new Map<string, { readonly reading: object; readonly ids: ReadonlySet<string> }>();
   readonly #startedAtMs = Date.now();
 
-  /** @throws JobsError */
-  async emitAfterRound(round: Round): Promise<void> {
-    await this.#emitProblemChanges(round);
-    const { client, prefix } = this.redis;
+  /** Emits the events of the stored results and snapshots that have not had one. @throws JobsError */
+  async emitResults(clusters: readonly ClusterEvidence[], signal: AbortSignal): Promise<void> {
     // The results from before the first start are not announced, and neither are those that an emptied Redis has announced.
-    const key = keys.schedule(prefix, 'events-since');
-    await orRedisError(client.set(key, this.#handled.size === 0 ? this.#startedAtMs : Date.now(), 'NX'));
-    const sinceMs = Math.max(Number(await orRedisError(client.get(key))), Date.now() - MAX_AGE_MS);
-    const homeStores = new Map(round.clusters.map(({ name, store }) => [name, store]));
+    const startMs = this.#handled.size === 0 ? this.#startedAtMs : Date.now();
+    const sinceMs = Math.max(await this.#readOrRecordTime('events-since', startMs), Date.now() - MAX_AGE_MS);
+    // The snapshots of release 0.5 name no job, and its API has announced those that no worker had taken.
+    const foundSinceMs = Math.max(sinceMs, await this.#readOrRecordTime('found-since', startMs - UPGRADE_MS));
+    const homeStores = new Map(clusters.map(({ name, store }) => [name, store]));
     for (const store of this.boot.stores.names)
-      for (const { name } of this.storeIndex.listClusters(store) ?? [])
-        await this.#emitResults({ store, cluster: name }, sinceMs, homeStores.get(name) === store);
+      for (const { name } of this.storeIndex.listClusters(store) ?? []) {
+        signal.throwIfAborted();
+        await this.#emitClusterResults(
+          { store, cluster: name },
+          sinceMs,
+          foundSinceMs,
+          homeStores.get(name) === store,
+        );
+      }
   }
 
-  async #emitProblemChanges({ list, clusters, stores }: Round): Promise<void> {
+  async #readOrRecordTime(name: string, timeMs: number): Promise<number> {
+    const { client, prefix } = this.redis;
+    await orRedisError(client.set(keys.schedule(prefix, name), timeMs, 'NX'));
+    return Number(await orRedisError(client.get(keys.schedule(prefix, name))));
+  }
+
+  /** @throws JobsError */
+  async emitProblemChanges({ list, clusters, stores }: Round): Promise<void> {
     const { client, prefix } = this.redis;
     const key = keys.schedule(prefix, 'announced-problems');
     const stages = new Map(Object.entries(await orRedisError(client.hgetall(key))));
@@ -116,7 +131,10 @@ export class DerivedEventsService {
       const [name, subject] = JSON.parse(field) as [string, Subject];
       const facts = findFacts(subject);
       const row = Object.hasOwn(PROBLEM_EVENTS, name) ? PROBLEM_EVENTS[name] : undefined;
-      const isUndecided = list.hasUnknownClusters === true && row?.about === 'cluster';
+      const isUndecided =
+        row?.about === 'cluster' &&
+        (list.hasUnknownClusters === true ||
+          (facts.cluster !== undefined && facts.cluster.backups === undefined));
       const event =
         isUndecided || row?.codes.some((code) => facts.store?.undecided?.includes(code)) === true
           ? 'later'
@@ -128,7 +146,12 @@ export class DerivedEventsService {
   }
 
   /** @param isHome false for a copy, whose change log repeats the mass deletions of its source */
-  async #emitResults(place: Place, sinceMs: number, isHome: boolean): Promise<void> {
+  async #emitClusterResults(
+    place: Place,
+    sinceMs: number,
+    foundSinceMs: number,
+    isHome: boolean,
+  ): Promise<void> {
     const { store, cluster } = place;
     const { reading } = this.readings.get({ name: cluster, store });
     const previous = this.#handled.get(`${store} ${cluster}`);
@@ -152,7 +175,7 @@ export class DerivedEventsService {
     }
     // S3 has timestamps in whole seconds.
     const recent = [...reading.snapshots.newest.values()].filter(
-      ({ arrivedAt }) => +arrivedAt + (+arrivedAt % 1000 === 0 ? 999 : 0) >= sinceMs,
+      ({ arrivedAt }) => +arrivedAt + (+arrivedAt % 1000 === 0 ? 999 : 0) >= foundSinceMs,
     );
     const found = await this.#selectForeignSnapshots(
       place,
@@ -163,28 +186,38 @@ export class DerivedEventsService {
     this.#handled.set(`${store} ${cluster}`, { reading: found === undefined ? {} : reading, ids });
   }
 
-  /** @returns undefined while a backup job is running, because a new snapshot may be its result */
+  /**
+   * Selects the snapshots that no job of this installation has taken, requested or copied.
+   *
+   * @returns undefined while a backup job is running, because a new snapshot may be its result
+   */
   async #selectForeignSnapshots(
     { store, cluster }: Place,
     snapshots: readonly KeptSnapshot[],
   ): Promise<KeptSnapshot[] | undefined> {
     const { redis } = this;
     const queue = this.queues.backups.get(store);
-    if (snapshots.length === 0 || queue === undefined) return [];
+    if (queue === undefined) return [];
+    const isOwn = await Promise.all(
+      snapshots.map(
+        async ({ request }) => request !== undefined && (await wasCommitEmitted(redis, request.job)),
+      ),
+    );
+    const unexplained = snapshots.filter((_, index) => !isOwn[index]);
+    if (unexplained.length === 0) return [];
     if (await isUnfinished(await findCurrentBackup(redis, queue, store, cluster))) return undefined;
     const reportedIds = new Set((await recentArrivals(redis, store)).map(({ snapshot }) => snapshot));
     const folder = (await this.boot.stores.open(store, 'read')).ring.getClusterId(cluster);
     const isReplicated = createIsReplicaCheck(this.boot.config, this.storeIndex, this.queues);
     const foreign: KeptSnapshot[] = [];
-    for (const snapshot of snapshots) {
-      if (reportedIds.has(snapshot.id) || (await isReplicated(store, folder, snapshot.id))) continue;
-      const arrivedAtMs = +snapshot.arrivedAt;
-      const jobIds = await orRedisError(
-        redis.client.zrangebyscore(queue.toKey('completed'), arrivedAtMs - SKEW_MS, arrivedAtMs + SKEW_MS),
-      );
-      const jobs = await Promise.all(jobIds.map((id) => queue.getJob(id)));
-      if (!jobs.some((job) => backupResultSchema.safeParse(job?.returnvalue).data?.snapshot === snapshot.id))
-        foreign.push(snapshot);
+    for (const snapshot of unexplained) {
+      // A host's answer to a request names no job. The decision is recorded, because the worker's report expires.
+      if (reportedIds.has(snapshot.id))
+        await suppressEvent(
+          redis,
+          deriveEventId('snapshot.found', describeFoundSnapshot({ store, cluster }, snapshot).data)!,
+        );
+      else if (!(await isReplicated(store, folder, snapshot.id))) foreign.push(snapshot);
     }
     return foreign;
   }

@@ -7,6 +7,9 @@ type Listener = (streamedEvent: StreamedEvent) => void;
 
 type GapListener = (gap: EventGap) => void;
 
+/** Every replica reads all events, so it reads them in batches. */
+const PAUSE_MS = 200;
+
 /** Reads the event stream once for the whole process and passes each event to its listeners, to save Redis connections. */
 @Injectable()
 export class EventHubService implements OnApplicationShutdown {
@@ -27,6 +30,7 @@ export class EventHubService implements OnApplicationShutdown {
       const events = readEvents(redis, {
         from: resumeAfterEventId,
         signal,
+        pauseMs: PAUSE_MS,
         onGap: (gap) => {
           log.warn('Some events were lost: the event stream has a gap.', { ...gap });
           for (const onGap of this.#gapHandlerByListener.values()) onGap?.(gap);

@@ -238,7 +238,10 @@ export function describeMassDeletions(
 }
 
 /** The event of a snapshot that no worker has reported. */
-export function describeFoundSnapshot(place: Place, snapshot: KeptSnapshot): DerivedEvent {
+export function describeFoundSnapshot(
+  place: Place,
+  snapshot: KeptSnapshot,
+): DerivedEvent & { type: 'snapshot.found' } {
   const { id, proof, time, endedKeys, insteadOf } = toSnapshotView(snapshot, place.store);
   return {
     type: 'snapshot.found',

@@ -5,7 +5,7 @@ import { describeWith, requireRedis } from '@etcd-kloset/testing';
 import { computeLagThresholdSeconds, computeRpoDeadlines } from '../schedules/rpo.ts';
 import { type BackupsQueueOnRedis, startBackupsQueue } from '../spec-support/backups-queue.ts';
 import {
-  readClusterRecord,
+  readClusterRecords,
   recordClusterFirstSeenTimes,
   recordRegistration,
 } from '../problems/cluster-records.ts';
@@ -44,7 +44,7 @@ await describeWith(requireRedis(), 'the events that follow from the problem list
     previous = list;
     const before = await redis.client.xlen(keys.events(redis.prefix));
     const round = { list, clusters: [cluster], stores: [{ name: 'main' }] };
-    await Promise.all([0, 1].map(() => createService().emitAfterRound(round)));
+    await Promise.all([0, 1].map(() => createService().emitProblemChanges(round)));
     const events = await redis.client.xrange(keys.events(redis.prefix), '-', '+');
     return events.slice(before).map(([, fields]) => JSON.parse(fields[5]!) as CloudEvent);
   }
@@ -98,7 +98,7 @@ await describeWith(requireRedis(), 'the events that follow from the problem list
     ]);
     await recordRegistration(redis, 'again', old.backups!.latest!.id);
     previous = undefined;
-    const policy = { rpoMs: HOUR_MS, ...(await readClusterRecord(redis, 'again', new Date())) };
+    const policy = { rpoMs: HOUR_MS, ...(await readClusterRecords(redis, ['again'], new Date()))[0] };
     expect(await emitAt(new Date(), { ...old, policy })).toEqual([]);
     expect(await emitAt(new Date(Date.now() + 2 * HOUR_MS), { ...old, policy })).toMatchObject([
       { type: 'cluster.overdue' },
@@ -120,7 +120,7 @@ await describeWith(requireRedis(), 'the events that follow from the problem list
       const follower = {
         storedUntil: storedUntil === undefined ? undefined : minute(storedUntil).toISOString(),
         maxLagMs: computeLagThresholdSeconds(followSeconds ?? 0) * 1000,
-        enabledAt: (await readClusterRecord(redis, 'prod', minute(now))).continuousSince,
+        enabledAt: (await readClusterRecords(redis, ['prod'], minute(now)))[0]!.continuousSince,
       };
       return emitAt(minute(now), {
         ...backedUp('prod', minute(now)),
@@ -150,7 +150,7 @@ await describeWith(requireRedis(), 'the events that follow from the problem list
           : [{ rule: 'tidy', does: 'delete', afterDays, message: `It deletes after ${afterDays} days.` }];
       const stores = [{ name: 'other', harmfulRules: endangeredBy.map(({ message }) => message) }];
       const list = listProblems({ clusters: [], stores }, { now: new Date() });
-      await createService(new Map([['other', { endangeredBy }]])).emitAfterRound({
+      await createService(new Map([['other', { endangeredBy }]])).emitProblemChanges({
         list,
         clusters: [],
         stores,

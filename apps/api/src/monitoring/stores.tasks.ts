@@ -3,7 +3,6 @@ import { MINUTE_MS, unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { EventHubService } from '../events/event-hub.service.ts';
-import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
@@ -23,7 +22,6 @@ const MEASURE_AGAIN_MS = 60 * MINUTE_MS;
 @Injectable()
 export class StoreScanTasks extends BackgroundService {
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
-  @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(EventHubService) private readonly eventHub!: EventHubService;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(InventoryService) private readonly inventory!: InventoryService;
@@ -55,10 +53,10 @@ export class StoreScanTasks extends BackgroundService {
       ...[...loopsByStore.values()].flatMap((loops) => Object.values(loops)),
       registrySync,
 
-      this.eventHub.listen(({ event: { type, data } }) => {
+      this.eventHub.listen(({ id, event: { type, data } }) => {
         if (!['cluster.gap', 'cluster.registered', 'cluster.removed'].includes(type)) return;
         const { store, cluster } = data as { store: string; cluster: string };
-        this.readings.markChanged({ name: cluster, store });
+        this.readings.markChanged({ name: cluster, store }, id);
         loopsByStore.get(store)?.reading.wake();
       }),
     ];
@@ -88,11 +86,10 @@ export class StoreScanTasks extends BackgroundService {
     if (this.storeIndex.listClusters(store) === undefined || error !== undefined) return;
     await this.inventory.recordConfiguration(store);
     if (scannedAt === undefined) return;
-    await this.indexRefresh.readReportedChanges({ store });
     const active = (await this.clusterAccess.listAll()).filter((each) => each.store === store);
     const activeNames = new Set(active.map(({ name }) => name));
     const others = this.inventory.listInStore(store).filter(({ name }) => !activeNames.has(name));
-    await updateReadings(this.readings, this.boot.config.api, active, others, signal);
+    await updateReadings(this.readings, this.boot.config.api, store, active, others, signal);
   }
 }
 

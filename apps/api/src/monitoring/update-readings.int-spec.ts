@@ -49,7 +49,7 @@ await describeWith(
           // Redis measures the life of a claim in real time.
           for (const claim of await redis.client.keys('*/claim')) await redis.client.del(claim);
           storage.requests.length = 0;
-          for (const replica of replicas) await updateReadings(replica, settings, [place], [], NEVER);
+          for (const replica of replicas) await updateReadings(replica, settings, 'main', [place], [], NEVER);
           return storage.requests.length;
         };
         await runRound();

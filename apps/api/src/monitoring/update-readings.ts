@@ -16,10 +16,12 @@ const CLUSTERS_AT_ONCE = 4;
 export async function updateReadings(
   readings: ReadingsService,
   { storeScan, storeListings }: Configuration['api'],
+  store: string,
   active: readonly RegisteredCluster[],
   others: readonly ClusterPlace[],
   signal: AbortSignal,
 ): Promise<void> {
+  await readings.adoptSharedReadings(store);
   const clustersPerRound = storeListings * Math.max(1, storeScan / MINUTE_MS);
   const budgetRounds = Math.ceil((active.length + others.length) / clustersPerRound) - 0.5;
   const chooseRounds = (cluster: RegisteredCluster): number => {

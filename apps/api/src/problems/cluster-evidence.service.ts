@@ -4,7 +4,7 @@ import {
   recordBackupFailure,
   toClusterEvidence,
 } from '@etcd-kloset/health';
-import { type RedisHandle, toRedisError } from '@etcd-kloset/jobs/internal';
+import { deleteFailedBackup, type RedisHandle, toRedisError } from '@etcd-kloset/jobs/internal';
 import { type Cluster, clusterByName, findNewestSnapshot } from '@etcd-kloset/kloset';
 import {
   backsItselfUp,
@@ -28,7 +28,7 @@ import { waitForAllWithTimeout } from '../store-index/wait-for-all.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
-import { type ClusterRecord, readClusterRecord, recordRegistration } from './cluster-records.ts';
+import { type ClusterRecord, readClusterRecords, recordRegistration } from './cluster-records.ts';
 import { OrdersService } from '../orders/orders.service.ts';
 
 /** The timeout for store operations, so that a store that hangs does not block a request or a round of the problem monitor. */
@@ -53,13 +53,17 @@ export class ClusterEvidenceService {
   @Inject(RunHistoryService) private readonly runHistory!: RunHistoryService;
 
   /** The last records that were read, for the time when Redis is unavailable. */
-  readonly #lastKnownRegistrations = new LRUCache<string, ClusterRecord>({ max: 10_000 });
+  readonly #lastKnownRegistrations = new LRUCache<string, ClusterRecord>({ max: 100_000 });
   /** Schedule warnings are cached, because finding the longest interval of a schedule is slow (several milliseconds). */
   readonly #scheduleWarnings = new LRUCache<string, { warning: string | undefined }>({ max: 10_000 });
 
   /** Returns the evidence of each cluster, in the same order. */
   async read(clusters: readonly RegisteredCluster[], now: Date): Promise<ClusterEvidence[]> {
     await this.readings.catchUp(clusters, clusters.length === 1 ? STORE_TIMEOUT_MS : LIST_TIMEOUT_MS);
+    await this.#readRegistrationRecords(
+      clusters.flatMap((each) => (backsItselfUp(each) ? [] : each.name)),
+      now,
+    );
     return Promise.all(
       clusters.map(async (cluster) => {
         const evidence = this.#readStored(cluster, now);
@@ -122,10 +126,8 @@ export class ClusterEvidenceService {
   ): Promise<ClusterEvidence> {
     const { name, store, followSeconds } = cluster;
     const { newest, restorable, policy, ownerPolicy } = this.readings.get(cluster).reading?.stored ?? {};
-    const [lastRuns, record] = await Promise.all([
-      this.runHistory.readCached(store),
-      this.#readRegistrationRecord(name, now),
-    ]);
+    const lastRuns = await this.runHistory.readCached(store);
+    const record = this.#lastKnownRegistrations.get(name);
     // The services derive their stored policy from the definition, so a changed definition applies before it is recorded.
     const isOwnPolicy = policy?.managedBy === 'services';
     const rpoSeconds = this.#chooseRpoSeconds(cluster);
@@ -186,11 +188,17 @@ export class ClusterEvidenceService {
     };
   }
 
-  /** Stores the failed backups that only Redis knows of. A store that rejects one is tried again in the next round. */
-  async storeBackupFailures(clusters: readonly ClusterEvidence[]): Promise<void> {
+  /**
+   * Deletes the failed backups from Redis that a snapshot has followed, and stores the others. A store that rejects one is
+   * tried again in the next round.
+   */
+  async settleBackupFailures(clusters: readonly ClusterEvidence[]): Promise<void> {
     for (const cluster of clusters) {
       const { lastFailure } = cluster;
       const { reading, error } = this.readings.get(cluster);
+      const recorded = (await this.runHistory.readCached(cluster.store))?.failedBackups.get(cluster.name);
+      if (recorded !== undefined && recorded.at < (reading?.stored.newest?.time ?? ''))
+        await deleteFailedBackup(this.redis, cluster.store, recorded);
       if (lastFailure === undefined || reading === undefined || error !== undefined) continue;
       if (reading.stored.lastFailure !== undefined || lastFailure.at < (reading.stored.newest?.time ?? ''))
         continue;
@@ -232,16 +240,16 @@ export class ClusterEvidenceService {
     return clusterByName(openedStore.store, openedStore.ring, name);
   }
 
-  async #readRegistrationRecord(name: string, now: Date): Promise<ClusterRecord | undefined> {
+  async #readRegistrationRecords(names: readonly string[], now: Date): Promise<void> {
     try {
-      this.#lastKnownRegistrations.set(
-        name,
-        await this.redisMonitor.runIfAvailable(() => readClusterRecord(this.redis, name, now)),
+      const records = await this.redisMonitor.runIfAvailable(() =>
+        readClusterRecords(this.redis, names, now),
       );
+      for (const [index, record] of records.entries())
+        this.#lastKnownRegistrations.set(names[index]!, record);
     } catch (error) {
       if (toRedisError(error) === undefined) throw error;
     }
-    return this.#lastKnownRegistrations.get(name);
   }
 
   #findScheduleWarning({ schedule, objectiveSeconds }: RegisteredCluster): string | undefined {

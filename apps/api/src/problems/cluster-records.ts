@@ -15,24 +15,25 @@ const FIRST_SEEN = 'first-seen';
 const CONTINUOUS_SINCE = 'followed-since';
 const INHERITED = 'inherited-snapshots';
 
-/** Reads the cluster's record from Redis. A time that is not recorded yet defaults to `now`. */
-export async function readClusterRecord(
+/** Reads the clusters' records from Redis, in the same order. A time that is not recorded yet defaults to `now`. */
+export async function readClusterRecords(
   { client, prefix }: RedisHandle,
-  name: string,
+  names: readonly string[],
   now: Date,
-): Promise<ClusterRecord> {
+): Promise<ClusterRecord[]> {
+  if (names.length === 0) return [];
   const redisPipeline = client.pipeline();
   for (const hashName of [FIRST_SEEN, CONTINUOUS_SINCE, INHERITED])
-    redisPipeline.hget(keys.schedule(prefix, hashName), name);
-  const [firstSeen, continuousBackupSinceMs, inheritedSnapshotId] = (await unwrapReplies(
+    redisPipeline.call('HMGET', [keys.schedule(prefix, hashName), ...names]);
+  const [firstSeenMs, continuousBackupSinceMs, inheritedSnapshotIds] = (await unwrapReplies(
     redisPipeline.exec(),
-  )) as (string | null)[];
+  )) as (string | null)[][];
   const toIsoTimeOrNow = (ms: string | null | undefined): string => new Date(Number(ms ?? now)).toISOString();
-  return {
-    registeredAt: toIsoTimeOrNow(firstSeen),
-    continuousSince: toIsoTimeOrNow(continuousBackupSinceMs),
-    inheritedSnapshot: inheritedSnapshotId ?? undefined,
-  };
+  return names.map((_, index) => ({
+    registeredAt: toIsoTimeOrNow(firstSeenMs![index]),
+    continuousSince: toIsoTimeOrNow(continuousBackupSinceMs![index]),
+    inheritedSnapshot: inheritedSnapshotIds![index] ?? undefined,
+  }));
 }
 
 /** Starts the first RPO period of a cluster, and discards the state of an earlier cluster with its name. */

@@ -18,10 +18,15 @@ import { SharedState } from './shared-state.ts';
 import { createJournalRecorder, createStreamRecorder } from './incident-recorders.ts';
 
 export interface MonitorSource {
-  /** Gathers the evidence, and derives the next list. */
+  /**
+   * Gathers the evidence, and derives the next list.
+   *
+   * @param isStandby another replica notifies, and shares its list through Redis
+   */
   deriveProblemList(
     redisEvidence: RedisEvidence,
     previous: ProblemList | undefined,
+    isStandby: boolean,
   ): Promise<Pick<Round, 'problemList' | 'labels'>>;
   /** The name of a cluster's store. */
   findStore?(cluster: string): string | undefined;
@@ -30,6 +35,10 @@ export interface MonitorSource {
 }
 
 const MAX_ROUND_INTERVAL_MS = 10_000;
+
+export function computeRoundIntervalMs({ api }: Boot['config']): number {
+  return Math.min(api.storeScan, MAX_ROUND_INTERVAL_MS);
+}
 
 const monitors = new WeakMap<Boot, ProblemMonitor>();
 
@@ -60,7 +69,7 @@ export class ProblemMonitor {
 
   startLoop(source: MonitorSource): Rounds {
     const { log, config } = this.#boot;
-    const everyMs = Math.min(config.api.storeScan, MAX_ROUND_INTERVAL_MS);
+    const everyMs = computeRoundIntervalMs(config);
     const monitorLoop = startBackgroundLoop({ name: 'problems', log, everyMs }, (signal) =>
       this.#assessProblemsAndNotify(source, signal),
     );
@@ -76,8 +85,13 @@ export class ProblemMonitor {
   async #assessProblemsAndNotify(source: MonitorSource, signal: AbortSignal): Promise<void> {
     const { config, stores, fastRedis } = this.#boot;
     const redisEvidence = await unlessAborted(this.#election.probeRedisAndElect(), signal);
+    const isRedisUsable = redisEvidence.redisError === undefined;
     const problemListAndLabels = await unlessAborted(
-      source.deriveProblemList(redisEvidence, this.state.current?.list),
+      source.deriveProblemList(
+        redisEvidence,
+        this.state.current?.list,
+        isRedisUsable && !this.#election.isLeader,
+      ),
       signal,
     );
     const storeAddresses = await getRecoveryStoreAddresses(stores, problemListAndLabels.problemList.problems);
@@ -87,7 +101,6 @@ export class ProblemMonitor {
       channels: listChannelSettings(config),
       findStoreAddress: (store) => storeAddresses.get(store),
     };
-    const isRedisUsable = redisEvidence.redisError === undefined;
     if (
       !this.#election.isLeader ||
       (isRedisUsable && !(await tryImportLegacyAlerts(fastRedis, this.state, notificationRound)))

@@ -6,8 +6,13 @@ import {
   type ProblemList,
 } from '@etcd-kloset/health';
 import { type RedisHandle, toJobFailure, toRedisError } from '@etcd-kloset/jobs/internal';
-import { type RegisteredCluster } from '@etcd-kloset/platform';
-import { mapConcurrently } from '@etcd-kloset/timing';
+import {
+  backsItselfUp,
+  type RegisteredCluster,
+  type Rounds,
+  startBackgroundLoop,
+} from '@etcd-kloset/platform';
+import { unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
@@ -19,18 +24,18 @@ import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { waitForAllWithTimeout } from '../store-index/wait-for-all.ts';
 import { ClusterEvidenceService, STORE_TIMEOUT_MS } from './cluster-evidence.service.ts';
 import { recordClusterFirstSeenTimes } from './cluster-records.ts';
+import { listClustersWithChangedProblems, ReadingChecks } from './confirm-changes.ts';
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
 import { computeOutageGraceMs, type RedisEvidence } from './notifier-election.ts';
 import { DerivedEventsService } from '../events/derived-events.service.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
-import { ProblemMonitor } from './problem-monitor.ts';
+import { computeRoundIntervalMs, ProblemMonitor } from './problem-monitor.ts';
 
 export interface Assessment {
   readonly problemList: ProblemList;
   readonly clusters: readonly ClusterEvidence[];
 }
 
-const SCANS_AT_ONCE = 8;
 /** A job may always wait at least this long for a worker, because even a running worker needs a moment to notice a job. */
 const MIN_WORKER_WAIT_MS = 5000;
 
@@ -53,7 +58,7 @@ export class ProblemsService extends BackgroundService {
   #lastClusterEvidence: readonly ClusterEvidence[] = [];
   /** The stores whose clusters have been compared with the problems from before this process started. */
   readonly #searchedStores = new Set<string>();
-  #storingFailures: Promise<void> | undefined;
+  #readingChecks: ReadingChecks | undefined;
   #wake: (() => void) | undefined;
 
   /** The open problems of some clusters, from their current evidence. Those of their stores and of the services are included. */
@@ -66,12 +71,16 @@ export class ProblemsService extends BackgroundService {
       .runIfAvailable(() => Promise.resolve(serviceEvidence?.redisError))
       .catch(toJobFailure);
     const storeAndServiceEvidence = { stores, services: { ...serviceEvidence, redisError } };
-    return this.#assessClusters(
-      clusters,
-      storeAndServiceEvidence,
-      ProblemMonitor.getOrCreate(this.boot).state.current?.list,
-      now,
+    const evidence = await this.clusterEvidence.read(clusters, now);
+    const previous = ProblemMonitor.getOrCreate(this.boot).state.current?.list;
+    const unreadNames = new Set(
+      evidence.flatMap((each) =>
+        each.backups === undefined && each.readError === undefined && isStoreAvailable(each, stores)
+          ? each.name
+          : [],
+      ),
     );
+    return this.#judge({ ...storeAndServiceEvidence, clusters: evidence }, previous, now, unreadNames);
   }
 
   /** Starts the next round now, because a request has changed the evidence. */
@@ -80,20 +89,29 @@ export class ProblemsService extends BackgroundService {
   }
 
   protected start(): BackgroundTask[] {
+    // The rounds do not wait for these, because neither a large fleet nor a store that hangs may delay a notification.
+    const followUps = [
+      this.#startFollowUp('events of results', (signal) =>
+        this.derivedEvents.emitResults(this.#lastClusterEvidence, signal),
+      ),
+      this.#startFollowUp('failed backups', () =>
+        this.clusterEvidence.settleBackupFailures(this.#lastClusterEvidence),
+      ),
+    ];
     const monitorLoop = ProblemMonitor.getOrCreate(this.boot).startLoop({
-      deriveProblemList: (redis, previous) => this.#probeAndAssessAllClusters(redis, previous),
+      deriveProblemList: (redis, previous, isStandby) =>
+        isStandby
+          ? this.#probeWithoutAssessingClusters(previous)
+          : this.#probeAndAssessAllClusters(redis, previous),
       findStore: (cluster) => this.clusterAccess.listLastKnown().find(({ name }) => name === cluster)?.store,
       afterRound: async (list) => {
-        await this.derivedEvents.emitAfterRound({
+        await this.derivedEvents.emitProblemChanges({
           list,
           clusters: this.#lastClusterEvidence,
           stores: this.#lastInstallationEvidence!.stores,
         });
         await this.#repeatBackupsLostToOutage(list);
-        // The round does not wait, because a store that hangs must not delay the notifications.
-        this.#storingFailures ??= this.clusterEvidence
-          .storeBackupFailures(this.#lastClusterEvidence)
-          .finally(() => (this.#storingFailures = undefined));
+        for (const followUp of followUps) followUp.wake();
       },
     });
     this.#wake = () => monitorLoop.wake();
@@ -103,10 +121,76 @@ export class ProblemsService extends BackgroundService {
         store,
         ProblemMonitor.getOrCreate(this.boot).state.current?.list?.problems ?? [],
       );
-    return [monitorLoop];
+    return [monitorLoop, ...followUps];
+  }
+
+  /** Starts a loop that works only when it is woken. */
+  #startFollowUp(name: string, work: (signal: AbortSignal) => Promise<void>): Rounds {
+    let isDue = false;
+    const loop = startBackgroundLoop(
+      { name, log: this.boot.log, everyMs: this.boot.config.api.storeScan },
+      async (signal) => {
+        if (!isDue) return;
+        isDue = false;
+        await unlessAborted(work(signal), signal);
+      },
+    );
+    return {
+      stop: () => loop.stop(),
+      wake() {
+        isDue = true;
+        loop.wake();
+      },
+    };
   }
 
   async #probeAndAssessAllClusters(redisEvidence: RedisEvidence, previous: ProblemList | undefined) {
+    const { config, stores } = this.boot;
+    const checkedSinceMs = Date.now() - computeRoundIntervalMs(config);
+    const [{ registered, installation }] = await Promise.all([
+      this.#probeInstallation(redisEvidence, previous),
+      waitForAllWithTimeout(
+        stores.names.map((store) => this.readings.adoptSharedReadings(store)),
+        STORE_TIMEOUT_MS,
+      ),
+      this.indexRefresh.readReportedChanges({}),
+    ]);
+    const now = new Date();
+    const clusters = await this.clusterEvidence.read(registered, now);
+    let assessment = this.#judge({ ...installation, clusters }, previous, now);
+    const changedNames = listClustersWithChangedProblems(assessment.problemList, previous);
+    const changed = registered.filter(
+      (each) => changedNames.has(each.name) && isStoreAvailable(each, installation.stores),
+    );
+    this.#readingChecks ??= new ReadingChecks(this.readings);
+    const uncheckedNames = await this.#readingChecks.check(changed, checkedSinceMs, STORE_TIMEOUT_MS);
+    if (changed.length > 0) {
+      const checked = new Map(
+        (await this.clusterEvidence.read(changed, now)).map((each) => [each.name, each]),
+      );
+      const evidence = { ...installation, clusters: clusters.map((each) => checked.get(each.name) ?? each) };
+      assessment = this.#judge(evidence, previous, new Date(), uncheckedNames);
+    }
+    this.#lastClusterEvidence = assessment.clusters;
+    return {
+      problemList: assessment.problemList,
+      labels: new Map(registered.map(({ name, labels }) => [name, labels])),
+    };
+  }
+
+  /** A standby replica takes the clusters' problems from the notifier, but may be the only one that cannot reach a store. */
+  async #probeWithoutAssessingClusters(previous: ProblemList | undefined) {
+    const { registered, installation } = await this.#probeInstallation({}, previous);
+    const clusters = registered.map((each) => toUnjudged({ ...each, backsItselfUp: backsItselfUp(each) }));
+    const { problemList } = this.#judge({ ...installation, clusters }, previous, new Date());
+    return { problemList, labels: new Map<string, RegisteredCluster['labels']>() };
+  }
+
+  /** Lists the clusters, and gathers the evidence about the stores and the services. */
+  async #probeInstallation(
+    redisEvidence: RedisEvidence,
+    previous: ProblemList | undefined,
+  ): Promise<{ registered: readonly RegisteredCluster[]; installation: Omit<Evidence, 'clusters'> }> {
     const { config, stores } = this.boot;
     const storesAwaitingDefinitions = this.installationEvidence.listStoresAwaitingDefinitions();
     for (const store of stores.names.filter(
@@ -124,9 +208,8 @@ export class ProblemsService extends BackgroundService {
     const maxWorkerWaitMs = Math.max(computeOutageGraceMs(config), MIN_WORKER_WAIT_MS);
     if (redisEvidence.redisError === undefined)
       await recordClusterFirstSeenTimes(this.redis, registeredClusters, new Date()).catch(ignoreRedisError);
-    const [serviceEvidence, , ...gatheredStoreEvidence] = await Promise.all([
+    const [serviceEvidence, ...gatheredStoreEvidence] = await Promise.all([
       this.installationEvidence.gatherServiceEvidence(maxWorkerWaitMs, new Date()),
-      this.indexRefresh.readReportedChanges({}),
       ...stores.names.map((name) =>
         this.installationEvidence.gatherStoreEvidence(
           name,
@@ -144,71 +227,27 @@ export class ProblemsService extends BackgroundService {
       stores: storeEvidence,
       services: { ...serviceEvidence, redisError: redisEvidence.redisError },
     };
-    const storeAndServiceEvidence = {
-      stores: storeEvidence,
-      services: { ...serviceEvidence, ...redisEvidence },
-    };
-    let assessment = await this.#assessClusters(
-      registeredClusters,
-      storeAndServiceEvidence,
-      previous,
-      new Date(),
-    );
-    if (await this.#rescanForNewRpoProblems(assessment.problemList, previous, storeAndServiceEvidence))
-      assessment = await this.#assessClusters(
-        registeredClusters,
-        storeAndServiceEvidence,
-        previous,
-        new Date(),
-      );
-    this.#lastClusterEvidence = assessment.clusters;
     return {
-      problemList: assessment.problemList,
-      labels: new Map(registeredClusters.map(({ name, labels }) => [name, labels])),
+      registered: registeredClusters,
+      installation: { stores: storeEvidence, services: { ...serviceEvidence, ...redisEvidence } },
     };
   }
 
-  async #assessClusters(
-    registered: readonly RegisteredCluster[],
-    storeAndServiceEvidence: Omit<Evidence, 'clusters'>,
+  /** @param unjudgedNames these clusters keep the problems that they have in the previous list */
+  #judge(
+    evidence: Evidence,
     previous: ProblemList | undefined,
     now: Date,
-  ): Promise<Assessment> {
-    const evidencePerCluster = await this.clusterEvidence.read(registered, now);
-    const outageGraceMs = computeOutageGraceMs(this.boot.config);
+    unjudgedNames: ReadonlySet<string> = new Set(),
+  ): Assessment {
+    const clusters = evidence.clusters.map((each) =>
+      unjudgedNames.has(each.name) ? toUnjudged(each) : each,
+    );
+    const settleMs = computeOutageGraceMs(this.boot.config);
     return {
-      clusters: evidencePerCluster,
-      problemList: listProblems(
-        { ...storeAndServiceEvidence, clusters: evidencePerCluster },
-        { now, previous, settleMs: outageGraceMs },
-      ),
+      clusters: evidence.clusters,
+      problemList: listProblems({ ...evidence, clusters }, { now, previous, settleMs }),
     };
-  }
-
-  /**
-   * Another program may have made a backup since the last scan, so a cluster is rescanned before a new RPO problem is
-   * reported for it. @returns whether any cluster was rescanned
-   */
-  async #rescanForNewRpoProblems(
-    { problems }: ProblemList,
-    previous: ProblemList | undefined,
-    { stores }: Pick<Evidence, 'stores'>,
-  ): Promise<boolean> {
-    const previousProblemKeys = new Set(previous?.problems.map(({ id, code }) => `${code} ${id}`));
-    const availableStoreNames = new Set(
-      stores.flatMap(({ name, error }) => (error === undefined ? name : [])),
-    );
-    const newRpoProblems = problems.filter(
-      ({ id, code, store = '' }) =>
-        id.startsWith('backup.rpo/') &&
-        !previousProblemKeys.has(`${code} ${id}`) &&
-        availableStoreNames.has(store),
-    );
-    const rescansPromise = mapConcurrently(newRpoProblems, SCANS_AT_ONCE, ({ store, clusters }) =>
-      this.readings.update({ name: clusters[0]!, store: store! }),
-    );
-    await waitForAllWithTimeout([rescansPromise], STORE_TIMEOUT_MS);
-    return newRpoProblems.length > 0;
   }
 
   /**
@@ -231,6 +270,20 @@ export class ProblemsService extends BackgroundService {
         );
     }
   }
+}
+
+/** Evidence that neither opens nor closes a problem of the cluster. */
+function toUnjudged({
+  name,
+  store,
+  backsItselfUp,
+  isRetired,
+}: Pick<ClusterEvidence, 'name' | 'store' | 'backsItselfUp' | 'isRetired'>): ClusterEvidence {
+  return { name, store, backsItselfUp, isRetired, policy: {}, backups: undefined };
+}
+
+function isStoreAvailable({ store }: { readonly store: string }, stores: Evidence['stores']): boolean {
+  return stores.find(({ name }) => name === store)?.error === undefined;
 }
 
 function ignoreRedisError(error: unknown): undefined {

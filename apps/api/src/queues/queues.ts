@@ -21,7 +21,7 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { type Boot, PlatformError, monitorWorker, withJobContext } from '@etcd-kloset/platform';
 import { type OnApplicationShutdown } from '@nestjs/common';
-import { type Job, QueueEvents, type QueueEventsOptions, type Worker } from 'bullmq';
+import { type Job, type Worker } from 'bullmq';
 import { type WebhookQueues, openWebhookQueues } from './webhook-queues.ts';
 
 export type CopyJobQueue = JobQueue<CopiesQueue>;
@@ -107,31 +107,6 @@ export async function promoteJob(job: Job): Promise<void> {
     // The job may have become due by itself in the meantime.
     if (await job.isDelayed()) throw error;
   });
-}
-
-/**
- * Calls `onEnd` for each job of the queue that completes or fails. @returns a function that stops listening
- */
-export function listenForFinishedJobs(
-  redis: RedisHandle,
-  { name }: Pick<JobQueue, 'name'>,
-  log: Boot['log'],
-  options: Pick<QueueEventsOptions, 'lastEventId'>,
-  onEnd: (job: string, state: 'completed' | 'failed') => void,
-): () => Promise<void> {
-  const connection = redis.duplicateForBlocking();
-  const queueEventListener = new QueueEvents(name, { connection, prefix: redis.prefix, ...options });
-  queueEventListener.on('completed', ({ jobId }) => onEnd(jobId, 'completed'));
-  queueEventListener.on('failed', ({ jobId }) => onEnd(jobId, 'failed'));
-  queueEventListener.on('error', (error) =>
-    log.debug('A queue event listener lost its connection to Redis.', { error }),
-  );
-  return async () => {
-    const closePromise = queueEventListener.close();
-    // The listener waits in a blocking command that only a disconnect ends.
-    connection.disconnect();
-    await closePromise;
-  };
 }
 
 /** Starts a worker in this process. @returns the worker, and a function that removes its liveness check */

@@ -22,6 +22,8 @@ export interface MadeUpSnapshot {
   readonly revision?: number;
   readonly opaqueReason?: string;
   readonly lastUnambiguousId?: string;
+  readonly parent?: string;
+  readonly request?: SnapshotSummary['request'];
 }
 
 /** The stream size of each snapshot, in bytes. */

@@ -29,7 +29,7 @@ interface Where {
 /** Brings the readings up to date before a request uses them. */
 @Injectable()
 export class IndexRefreshService {
-  /** The reports of workers that have been acted on. Redis keeps each for ten minutes. */
+  /** The reported snapshots that have been looked for. Redis keeps each for ten minutes. */
   readonly #handledReports = new LRUCache<string, true>({ max: 100_000, ttl: 11 * 60_000 });
   readonly #redis: RedisHandle;
   readonly #redisMonitor: RedisMonitor;
@@ -85,10 +85,7 @@ export class IndexRefreshService {
     const [arrivals, changes] = await this.#redisMonitor.runIfAvailable(() =>
       Promise.all([recentArrivals(this.#redis, store), listChangedClusters(this.#redis, store)]),
     );
-    for (const [name, time] of changes) {
-      if (!this.#handledReports.has(`${store} ${time} ${name}`)) this.#readings.markChanged({ name, store });
-      this.#handledReports.set(`${store} ${time} ${name}`, true, { noUpdateTTL: true });
-    }
+    for (const [name, time] of changes) this.#readings.markChanged({ name, store }, time);
     const isNew = ({ cluster, snapshot }: RecentArrival): boolean => {
       const indexed = findIndexedCluster(clustersByFolder, cluster);
       return (
@@ -106,7 +103,11 @@ export class IndexRefreshService {
         [...Map.groupBy(arrivals.filter(isNew), ({ cluster }) => cluster)],
         CLUSTERS_AT_ONCE,
         async ([name, reported]) => {
-          await this.#storeIndex.updateCluster(store, name);
+          await this.#storeIndex.updateCluster(
+            store,
+            name,
+            reported.map(({ snapshot }) => snapshot),
+          );
           if (this.#readings.get({ name, store }).error === undefined)
             for (const { snapshot } of reported) this.#handledReports.set(`${store} ${snapshot}`, true);
         },

@@ -1,14 +1,16 @@
+import { randomUUID } from 'node:crypto';
 import { serialize } from 'node:v8';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { type ClusterReading, toKeptSnapshot, updateReading } from '@etcd-kloset/health';
-import { toRedisError } from '@etcd-kloset/jobs/internal';
+import { listChangedClusters, toRedisError } from '@etcd-kloset/jobs/internal';
 import { type Cluster, clusterByName, type JournalObject, JOURNAL_TOLERANCE_MS } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
+import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { waitForAllWithTimeout } from './wait-for-all.ts';
-import { SharedReading } from './shared-readings.ts';
-import { type ClusterSnapshots, type StoreContents } from './store-state.ts';
+import { type ReplicaReading, SharedReading } from './shared-readings.ts';
+import { type ClusterSnapshots, hasSnapshot, setIndexedCluster, type StoreContents } from './store-state.ts';
 
 export type ClusterPlace = Pick<RegisteredCluster, 'name' | 'store'>;
 
@@ -18,15 +20,16 @@ interface MaxAges {
   readonly checkMs: number;
   /** After this time, the whole cluster is read again. */
   readonly readMs: number;
+  /** A reading that has these snapshots is recent enough, whatever its age. */
+  readonly snapshots?: readonly string[] | undefined;
 }
 
 interface Entry {
-  reading?: ClusterReading | undefined;
+  reading?: ReplicaReading | undefined;
   error?: string | undefined;
   cause?: unknown;
-  /** How many changes were reported, and how many of them the reading includes. */
-  changes: number;
-  changesRead: number;
+  /** The reported changes that the reading does not include. */
+  readonly pendingChangeIds: Set<string>;
   /** When the last update began, by `performance.now()`. */
   updatedAt: number;
   update?: Promise<void> | undefined;
@@ -34,13 +37,15 @@ interface Entry {
 
 /** A request updates at most this many readings. The others are left to the next round. */
 const UPDATES_PER_REQUEST = 8;
+const LOADS_AT_ONCE = 8;
+const KEPT_CHANGE_IDS = 8;
 /** Results stay in a reading for at least this long, so that their events can be emitted. */
 const RESULTS_MS = 3_600_000;
 /** The limit for the evidence of one reading, so that a forged record cannot exhaust the API's memory. A normal one has a few kilobytes. */
 const MAX_READING_BYTES = 1024 * 1024;
 const NO_CONTENTS: StoreContents = new Map();
 const IF_OUTDATED: MaxAges = { checkMs: Infinity, readMs: Infinity };
-const AT_ONCE: MaxAges = { checkMs: 0, readMs: Infinity };
+export const AT_ONCE: MaxAges = { checkMs: 0, readMs: Infinity };
 
 /** Keeps the last reading of each cluster's stored state. It stays readable while a store or Redis is unavailable. */
 @Injectable()
@@ -65,10 +70,14 @@ export class ReadingsService {
     return this.#entries.get(`${store} ${name}`) ?? {};
   }
 
-  /** Makes the next update read the whole cluster. */
-  markChanged({ name, store }: ClusterPlace): void {
+  /**
+   * Makes the next update read the whole cluster.
+   *
+   * @param changeId is the same on all replicas, so that only one of them reads the cluster
+   */
+  markChanged({ name, store }: ClusterPlace, changeId: string = randomUUID()): void {
     const entry = this.#entries.get(`${store} ${name}`);
-    if (entry !== undefined) entry.changes++;
+    if (entry?.reading?.changeIds.includes(changeId) !== true) entry?.pendingChangeIds.add(changeId);
   }
 
   /** The snapshots of a store's clusters, by folder. Clusters without any are left out. */
@@ -77,8 +86,20 @@ export class ReadingsService {
   }
 
   isOutdated(place: ClusterPlace): boolean {
-    const { changes, changesRead } = this.#entries.get(`${place.store} ${place.name}`) ?? {};
-    return changes !== changesRead;
+    return (this.#entries.get(`${place.store} ${place.name}`)?.pendingChangeIds.size ?? 0) > 0;
+  }
+
+  /** Takes the readings that other replicas have made of a store's clusters. It makes no request to the store. */
+  async adoptSharedReadings(store: string): Promise<void> {
+    const reports = await this.#tryRedis(() => listChangedClusters(this.#boot.fastRedis, store, 'read'));
+    const newer = [...(reports ?? [])].filter(
+      ([name, checkedAtMs]) =>
+        Number(checkedAtMs) > +(this.get({ name, store }).reading?.checkedAt ?? Infinity),
+    );
+    await mapConcurrently(newer, LOADS_AT_ONCE, async ([name]) => {
+      const opened = await this.#boot.stores.open(store, 'read');
+      await this.#adoptSharedReading({ name, store }, clusterByName(opened.store, opened.ring, name));
+    });
   }
 
   /** Updates the outdated readings before a request uses them, but does not wait for a store that hangs. */
@@ -113,30 +134,27 @@ export class ReadingsService {
     await entry.update;
   }
 
-  async #updateEntry(place: ClusterPlace, entry: Entry, { checkMs, readMs }: MaxAges): Promise<void> {
+  async #updateEntry(place: ClusterPlace, entry: Entry, maxAges: MaxAges): Promise<void> {
+    if (this.#isRecentEnough(place, maxAges)) return;
     const { config, fastRedis, stores } = this.#boot;
     const opened = await stores.open(place.store, 'read');
     const cluster = clusterByName(opened.store, opened.ring, place.name);
+    await this.#adoptSharedReading(place, cluster);
+    if (this.#isRecentEnough(place, maxAges)) return;
     const shared = new SharedReading(fastRedis, place.store, cluster);
-    const copy = await this.#tryRedis(() => shared.load());
-    const now = new Date();
-    if (copy !== undefined && copy.checkedAt <= now && +copy.checkedAt > +(entry.reading?.checkedAt ?? 0)) {
-      entry.reading = copy;
-      this.#keepSnapshots(place, cluster.id, copy);
-    }
-    const { reading, changes, changesRead } = entry;
-    const isYoungerThan = (ms: number, time?: Date): boolean =>
-      time !== undefined && Math.abs(+now - +time) < ms;
+    const { checkMs, readMs } = maxAges;
+    const { reading } = entry;
     if (checkMs > 0 && entry.error === undefined && !this.isOutdated(place)) {
-      if (isYoungerThan(checkMs, reading?.checkedAt)) return;
       // A claim is ignored once the reading is late, so that a client of Redis cannot stop the updates.
       const mayWait = isYoungerThan(checkMs + 2 * config.api.storeScan, reading?.checkedAt);
       if (mayWait && (await this.#tryRedis(() => shared.claim(config.api.storeScan / 2))) === false) return;
     }
+    const now = new Date();
+    const changeIds = [...entry.pendingChangeIds];
     entry.updatedAt = performance.now();
     let journal: readonly JournalObject[] = [];
     const updated = await updateReading(cluster, reading, {
-      readsAll: changes !== changesRead || !isYoungerThan(readMs, reading?.readAt),
+      readsAll: changeIds.length > 0 || !isYoungerThan(readMs, reading?.readAt),
       onJournalListed: (listed) => (journal = listed),
       resultsSince: new Date(
         Math.min(+now - RESULTS_MS, +(reading?.checkedAt ?? now) - JOURNAL_TOLERANCE_MS),
@@ -152,36 +170,61 @@ export class ReadingsService {
         { store: place.store, snapshot: incomplete.id, folder: cluster.id, object: incomplete.missing[0] },
       );
     // The reading is copied, because its ids are slices that would keep whole listings in memory.
-    const detached = structuredClone(updated);
+    const detached = {
+      ...structuredClone(updated),
+      changeIds: [...(reading?.changeIds ?? []), ...changeIds].slice(-KEPT_CHANGE_IDS),
+    };
     this.#keepSnapshots(place, cluster.id, detached);
     const isTooLarge = serialize(updated.stored).length > MAX_READING_BYTES;
+    for (const id of changeIds) entry.pendingChangeIds.delete(id);
     Object.assign(entry, {
-      changesRead: changes,
       cause: undefined,
       error: isTooLarge ? 'The newest snapshot records are too large to be assessed.' : undefined,
     });
     if (isTooLarge) return;
     entry.reading = detached;
-    await this.#tryRedis(() => shared.save(updated));
+    await this.#tryRedis(() => shared.save(place.name, detached));
+  }
+
+  #isRecentEnough(place: ClusterPlace, { checkMs, snapshots }: MaxAges): boolean {
+    const { reading, error } = this.get(place);
+    if (reading === undefined || error !== undefined || this.isOutdated(place)) return false;
+    return (
+      isYoungerThan(checkMs, reading.checkedAt) ||
+      snapshots?.every((id) => hasSnapshot(reading.snapshots, id)) === true
+    );
+  }
+
+  async #adoptSharedReading(place: ClusterPlace, cluster: Cluster): Promise<void> {
+    const copy = await this.#tryRedis(() =>
+      new SharedReading(this.#boot.fastRedis, place.store, cluster).load(),
+    );
+    const entry = this.#getEntry(place);
+    if (
+      copy === undefined ||
+      copy.checkedAt > new Date() ||
+      +copy.checkedAt <= +(entry.reading?.checkedAt ?? 0)
+    )
+      return;
+    entry.reading = copy;
+    for (const id of copy.changeIds) entry.pendingChangeIds.delete(id);
+    this.#keepSnapshots(place, cluster.id, copy);
   }
 
   #keepSnapshots({ name, store }: ClusterPlace, folder: string, { snapshots, stored }: ClusterReading): void {
     const contents = this.#snapshotsByStore.get(store) ?? new Map<string, ClusterSnapshots>();
     this.#snapshotsByStore.set(store, contents);
-    if (snapshots.ids.length + snapshots.unreadableIds.length === 0) contents.delete(folder);
-    else
-      contents.set(folder, {
-        ...snapshots,
-        cluster: name,
-        latest:
-          stored.newest &&
-          (snapshots.newest.get(stored.newest.id) ?? toKeptSnapshot(stored.newest, new Date(0), false)),
-      });
+    const isEmpty = snapshots.ids.length + snapshots.unreadableIds.length === 0;
+    const latest =
+      stored.newest &&
+      (snapshots.newest.get(stored.newest.id) ?? toKeptSnapshot(stored.newest, new Date(0), false));
+    setIndexedCluster(contents, folder, isEmpty ? undefined : { ...snapshots, cluster: name, latest });
   }
 
   #getEntry({ name, store }: ClusterPlace): Entry {
     const key = `${store} ${name}`;
-    if (!this.#entries.has(key)) this.#entries.set(key, { changes: 0, changesRead: 0, updatedAt: -Infinity });
+    if (!this.#entries.has(key))
+      this.#entries.set(key, { pendingChangeIds: new Set(), updatedAt: -Infinity });
     return this.#entries.get(key)!;
   }
 
@@ -193,4 +236,8 @@ export class ReadingsService {
       return undefined;
     }
   }
+}
+
+function isYoungerThan(ms: number, time: Date | undefined): boolean {
+  return time !== undefined && Math.abs(Date.now() - +time) < ms;
 }

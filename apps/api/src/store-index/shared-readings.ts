@@ -3,35 +3,47 @@
  * is not trusted, so a reading is encrypted and authenticated with its cluster's key.
  */
 import { type ClusterReading, decryptReading, encryptReading } from '@etcd-kloset/health';
-import { keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { keys, orRedisError, type RedisHandle, reportChangedCluster } from '@etcd-kloset/jobs/internal';
 import { type Cluster } from '@etcd-kloset/kloset';
 
 const KEEP_MS = 6 * 3_600_000;
 
+export interface ReplicaReading extends ClusterReading {
+  /** The last reported changes that the reading includes, so that no other replica reads the cluster for them. */
+  readonly changeIds: readonly string[];
+}
+
 export class SharedReading {
-  readonly #client: RedisHandle['client'];
+  readonly #redis: RedisHandle;
   readonly #key: string;
+  readonly #store: string;
   readonly #cluster: Cluster;
 
-  constructor({ client, prefix }: RedisHandle, store: string, cluster: Cluster) {
-    this.#client = client;
-    this.#key = keys.schedule(prefix, `reading/${store}/${cluster.id}`);
+  constructor(redis: RedisHandle, store: string, cluster: Cluster) {
+    this.#redis = redis;
+    this.#key = keys.schedule(redis.prefix, `reading/${store}/${cluster.id}`);
+    this.#store = store;
     this.#cluster = cluster;
   }
 
-  async load(): Promise<ClusterReading | undefined> {
-    const bytes = await orRedisError(this.#client.getBuffer(this.#key));
-    return bytes === null ? undefined : decryptReading(this.#cluster, bytes);
+  async load(): Promise<ReplicaReading | undefined> {
+    const bytes = await orRedisError(this.#redis.client.getBuffer(this.#key));
+    return bytes === null ? undefined : (decryptReading(this.#cluster, bytes) as ReplicaReading | undefined);
   }
 
-  async save(reading: ClusterReading): Promise<void> {
-    await orRedisError(this.#client.set(this.#key, encryptReading(this.#cluster, reading), 'PX', KEEP_MS));
+  /** @param name the cluster's name, by which the other replicas learn of the reading */
+  async save(name: string, reading: ReplicaReading): Promise<void> {
+    await Promise.all([
+      orRedisError(this.#redis.client.set(this.#key, encryptReading(this.#cluster, reading), 'PX', KEEP_MS)),
+      reportChangedCluster(this.#redis, this.#store, name, 'read', +reading.checkedAt),
+    ]);
   }
 
   /** @returns false if another replica has just begun to update the reading */
   async claim(forMs: number): Promise<boolean> {
     return (
-      (await orRedisError(this.#client.set(`${this.#key}/claim`, '', 'PX', Math.ceil(forMs), 'NX'))) === 'OK'
+      (await orRedisError(this.#redis.client.set(`${this.#key}/claim`, '', 'PX', Math.ceil(forMs), 'NX'))) ===
+      'OK'
     );
   }
 }

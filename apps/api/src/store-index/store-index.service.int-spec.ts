@@ -1,5 +1,6 @@
 import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   connectRedis,
   recordArrival,
@@ -87,6 +88,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
       storeIndex,
       stores,
       requests,
+      readings,
       readCompletely,
       indexRefresh: new IndexRefreshService(redis, redisMonitor, storeIndex, readings),
     };
@@ -222,6 +224,43 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     const asked = requests.length;
     await storeIndex.searchSnapshot('main', id!.replace(/.$/, 'x'));
     expect(requests).toHaveLength(asked);
+  });
+
+  it.each([1, 200])(
+    'reads only the new records of a cluster with %i snapshots, on one replica',
+    async (count) => {
+      let parent = (await putRecords(store, 'a', hourly(count))).at(-1)!;
+      const [first, second, third] = [start(), start(), start()];
+      for (const { storeIndex } of [first, second, third]) await storeIndex.scan('main', NEVER);
+      for (const seconds of [1, 2]) {
+        // The clock of a file system advances in steps.
+        await sleep(20);
+        [parent] = (await putRecords(store, 'a', [
+          { time: new Date(count * HOUR_MS + seconds * 1000), parent },
+        ])) as [string];
+        await recordArrival(redis, { store: 'main', cluster: 'a', snapshot: parent });
+      }
+      for (const { requests } of [first, second, third]) requests.length = 0;
+      await first.indexRefresh.readReportedChanges({});
+      await second.indexRefresh.readReportedChanges({});
+      await third.readings.adoptSharedReadings('main');
+      for (const { storeIndex } of [first, second, third])
+        expect(known(storeIndex)).toMatchObject({ newest: { id: parent }, snapshots: count + 2 });
+      expect(reads(first.requests)).toBe(2);
+      expect([...second.requests, ...third.requests]).toEqual([]);
+    },
+  );
+
+  it('reads a cluster on one replica when a worker has reported a change', async () => {
+    await putRecords(store, 'a', hourly(3));
+    const [first, second] = [start(), start()];
+    for (const { storeIndex } of [first, second]) await storeIndex.scan('main', NEVER);
+    await putRecords(store, 'a', hourly(1, 3));
+    await reportChangedCluster(redis, 'main', 'a');
+    second.requests.length = 0;
+    for (const { indexRefresh } of [first, second]) await indexRefresh.readReportedChanges({});
+    expect(known(second.storeIndex).snapshots).toBe(4);
+    expect(second.requests).toEqual([]);
   });
 
   it('reads a cluster once when a worker has reported a snapshot', async () => {

@@ -13,7 +13,7 @@ import { isStorageError } from '@etcd-kloset/storage';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { type StoreMeasures } from './measure-store.ts';
-import { type ClusterPlace, ReadingsService } from './readings.service.ts';
+import { AT_ONCE, type ClusterPlace, ReadingsService } from './readings.service.ts';
 import { type StoreState } from './store-state.ts';
 
 const CLUSTERS_AT_ONCE = 4;
@@ -90,10 +90,19 @@ export class StoreIndexService {
     return runningScan;
   }
 
-  /** Brings the reading of one cluster up to date, if the store has that cluster. @throws StorageError */
-  async updateCluster(store: string, name: string): Promise<void> {
+  /**
+   * Brings the reading of one cluster up to date, if the store has that cluster.
+   *
+   * @param snapshots the store is not asked if another replica has already read these
+   * @throws StorageError
+   */
+  async updateCluster(store: string, name: string, snapshots?: readonly string[]): Promise<void> {
     const opened = await this.#boot.stores.open(store, 'read');
-    await this.#updateFolder(store, clusterById(opened.store, opened.ring, opened.ring.getClusterId(name)));
+    await this.#updateFolder(
+      store,
+      clusterById(opened.store, opened.ring, opened.ring.getClusterId(name)),
+      snapshots,
+    );
   }
 
   /** Searches for a snapshot of an unknown cluster, at most every five seconds. It asks for one object per cluster. */
@@ -116,9 +125,9 @@ export class StoreIndexService {
     this.#update(name, { measures });
   }
 
-  async #updateFolder(store: string, cluster: Cluster): Promise<void> {
+  async #updateFolder(store: string, cluster: Cluster, snapshots?: readonly string[]): Promise<void> {
     const name = await this.#learnName(store, cluster);
-    if (name !== undefined) await this.#readings.update({ name, store });
+    if (name !== undefined) await this.#readings.update({ name, store }, { ...AT_ONCE, snapshots });
   }
 
   async #learnName(store: string, cluster: Cluster): Promise<string | undefined> {

@@ -12,7 +12,7 @@ export interface ClusterSnapshots extends KeptSnapshots {
 }
 
 /** Whether the store has the snapshot, even if that is forgotten. */
-export function hasSnapshot({ ids, forgottenIds }: ClusterSnapshots, id: string): boolean {
+export function hasSnapshot({ ids, forgottenIds }: KeptSnapshots, id: string): boolean {
   return includesSorted(ids, id) || (SNAPSHOT_ID.test(id) && forgottenIds.includes(id));
 }
 
@@ -57,16 +57,33 @@ export interface StoreState {
 
 /** The indexed snapshots of a cluster, by its name. */
 export function findIndexedCluster(contents: StoreContents, name: string): ClusterSnapshots | undefined {
-  const cached = contents.get(folders.get(contents)?.get(name) ?? '');
-  if (cached !== undefined) return cached;
-  const [folder, found] = [...contents].find(([, { cluster }]) => cluster === name) ?? [];
-  if (folder !== undefined)
-    folders.set(contents, (folders.get(contents) ?? new Map<string, string>()).set(name, folder));
-  return found;
+  return contents.get(getFoldersByName(contents).get(name) ?? '');
 }
 
-/** Caches the folder of each cluster name, because a list of clusters looks up every name. */
-const folders = new WeakMap<StoreContents, Map<string, string>>();
+/** @param snapshots undefined removes the cluster */
+export function setIndexedCluster(
+  contents: Map<string, ClusterSnapshots>,
+  folder: string,
+  snapshots: ClusterSnapshots | undefined,
+): void {
+  if (snapshots === undefined) contents.delete(folder);
+  else {
+    contents.set(folder, snapshots);
+    getFoldersByName(contents).set(snapshots.cluster, folder);
+  }
+}
+
+/** Every round looks up every cluster by its name, including those without snapshots. */
+const foldersByContents = new WeakMap<StoreContents, Map<string, string>>();
+
+function getFoldersByName(contents: StoreContents): Map<string, string> {
+  if (!foldersByContents.has(contents))
+    foldersByContents.set(
+      contents,
+      new Map(Array.from(contents, ([folder, { cluster }]) => [cluster, folder])),
+    );
+  return foldersByContents.get(contents)!;
+}
 
 /** The number of snapshots in a store, without the unreadable ones. */
 export function countSnapshots(contents: StoreContents): number {

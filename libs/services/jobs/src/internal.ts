@@ -24,6 +24,7 @@ export {
   recordForgottenSnapshots,
   deleteFollowerPosition,
   recordDrill,
+  deleteFailedBackup,
   recordFailedBackup,
   recordFailedRun,
   recordFollowerPosition,
@@ -37,3 +38,6 @@ export { getBackupOrigin } from './backup/backup-origin.ts';
 export { listEventClusters, withClusterLabels } from './events/cluster-labels.ts';
 export { deliverToQueue, type EventQueue, inspectQueue } from './webhooks/deliver-to-queue.ts';
 export { explainUnknownFields } from './explain-unknown-fields.ts';
+export { disconnect } from './redis/connect-redis.ts';
+export { deriveEventId } from './events/cloud-event.ts';
+export { suppressEvent, wasCommitEmitted } from './events/emit-event.ts';

@@ -215,3 +215,8 @@ export async function wasCommitEmitted({ client, prefix }: RedisHandle, backupId
   const emittedKeys = listCommittedEventIds(backupId).map((id) => keys.emitted(prefix, id));
   return (await orRedisError(client.exists(...emittedKeys))) > 0;
 }
+
+/** Makes {@link emitOnce} drop the event with this id, as if it had been emitted. */
+export async function suppressEvent({ client, prefix }: RedisHandle, id: string): Promise<void> {
+  await orRedisError(client.set(keys.emitted(prefix, id), '', 'PX', EMITTED_TTL_MS, 'NX'));
+}

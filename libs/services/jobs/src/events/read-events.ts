@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { type Redis } from 'ioredis';
 import { JobsError } from '../errors.ts';
@@ -35,6 +36,8 @@ export interface ReadEventsOptions extends EventFilter {
    * call precedes the first event after the gap.
    */
   readonly onGap?: (gap: EventGap) => void;
+  /** A pause after the reader has reached the end of the stream. It lets one read fetch several events. Default: 0. */
+  readonly pauseMs?: number;
   /** Called for each entry that is not a valid event. The entry is skipped. */
   readonly onUnreadable?: (entry: UnreadableEntry) => void;
 }
@@ -48,7 +51,7 @@ export async function* readEvents(
   redis: RedisHandle,
   options: ReadEventsOptions,
 ): AsyncGenerator<StreamedEvent, void, undefined> {
-  const { from = '$', signal, onGap, onUnreadable } = options;
+  const { from = '$', signal, onGap, onUnreadable, pauseMs = 0 } = options;
   for await (const entries of readBatches(redis, { from, signal, onGap })) {
     for (const entry of entries) {
       if (!matchesFilter(entry, options)) continue;
@@ -57,6 +60,8 @@ export async function* readEvents(
       else yield { id: entry.id, event: parsedEntry.event };
       if (signal.aborted) return;
     }
+    if (pauseMs > 0 && entries.length > 0 && entries.length < BATCH_SIZE)
+      await sleep(pauseMs, undefined, { signal }).catch(() => undefined);
   }
 }
 

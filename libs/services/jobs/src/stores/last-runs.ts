@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { orRedisError } from '../redis/redis-errors.ts';
+import { redisScript, runScript } from '../redis/run-script.ts';
 import { type StoreTask } from './store-jobs.ts';
 import { massDeletionSchema } from '../events/event-types.ts';
 
@@ -32,7 +33,7 @@ const schemas = {
   }),
   /** The latest failure of a task since its last success. `isStored` says that the clusters' journals have it. */
   failed: z.object({ ...times, error: failure, isStored: z.boolean().optional() }),
-  /** The last failed backup of a cluster. A later backup may have succeeded. */
+  /** The last failed backup of a cluster. The API deletes it once it has read a later snapshot. */
   backup: z.object({ cluster: z.string(), backup: z.string(), at: z.string(), error: failure }),
   /** The position of continuous backup: all changes up to `revision` and the time `until` are stored. */
   followed: z.object({ cluster: z.string(), revision: z.number(), until: z.string() }),
@@ -152,6 +153,20 @@ export async function recordFailedBackup(
   const redisKey = keys.kept(prefix, store);
   await orRedisError(client.hset(redisKey, `backup ${failed.cluster}`, JSON.stringify(failed)));
 }
+
+/** Deletes a failure that a later snapshot has ended, unless another failure has replaced it. */
+export async function deleteFailedBackup(
+  { client, prefix }: RedisHandle,
+  store: string,
+  { cluster, backup }: FailedBackup,
+): Promise<void> {
+  await runScript(client, DELETE_IF_CONTAINS, keys.kept(prefix, store), [`backup ${cluster}`, backup]);
+}
+
+const DELETE_IF_CONTAINS = redisScript(`
+if not string.find(redis.call('HGET', KEYS[1], ARGV[1]) or '', ARGV[2], 1, true) then return 0 end
+return redis.call('HDEL', KEYS[1], ARGV[1])
+`);
 
 export async function recordFollowerPosition(
   { client, prefix }: RedisHandle,
