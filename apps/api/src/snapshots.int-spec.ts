@@ -334,7 +334,7 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
       () => events('cluster.overdue'),
       (all) => all.length > 0,
     );
-    expect(overdue).toEqual([{ cluster: 'never', store: 'main', objectiveMs: 3_600_000 }]);
+    expect(overdue).toEqual([{ cluster: 'never', clusterLabels: {}, store: 'main', objectiveMs: 3_600_000 }]);
   });
 
   it('do not count as verified when an object is missing', async () => {
