@@ -116,6 +116,6 @@ await describeWith(requirePrograms(), 'the remedies that the console offers', (p
     );
     expect(await findAccessibilityProblems(page)).toEqual([]);
     await backUp(keyFile);
-    await page.getByText('Clusters still use the old key').waitFor({ state: 'detached' });
+    await page.getByText('Old key still in use').waitFor({ state: 'detached' });
   });
 });

@@ -44,6 +44,8 @@ const EXTRA_BASES_AT_ONCE = 2;
 
 interface RunningCluster {
   readonly cluster: RegisteredCluster;
+  /** The key epoch in which the services wrote when the cluster was started. */
+  readonly epoch: number | undefined;
   readonly following: Background;
 }
 
@@ -91,7 +93,10 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
     return (this.#closed ??= this.#close());
   }
 
-  /** Starts the clusters that were assigned to this replica, and stops those that were reassigned or redefined. */
+  /**
+   * Starts the clusters that were assigned to this replica, and stops those that were reassigned or redefined, or must
+   * change to another key. A running continuous backup keeps the key with which it has opened its store.
+   */
   async #rebalance(signal: AbortSignal): Promise<void> {
     const { registry, stores } = this.#boot;
     const allClusters = await unlessAborted(registry.list(), signal);
@@ -100,8 +105,14 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
     );
     const enabledByName = new Map(continuousBackupClusters.map((cluster) => [cluster.name, cluster]));
     const assignedClusterNames = await this.#claimClusterShare([...enabledByName.keys()]);
-    for (const [name, { cluster }] of this.#runningClusters) {
-      if (!assignedClusterNames.includes(name) || !isDeepStrictEqual(cluster, enabledByName.get(name)))
+    const epochByStore = await this.#readWritingEpochs();
+    for (const [name, { cluster, epoch }] of this.#runningClusters) {
+      const hasOtherKey = (epochByStore.get(cluster.store) ?? epoch) !== epoch;
+      if (
+        hasOtherKey ||
+        !assignedClusterNames.includes(name) ||
+        !isDeepStrictEqual(cluster, enabledByName.get(name))
+      )
         this.#stopContinuousBackup(name, enabledByName.get(name)?.store);
     }
     for (const name of assignedClusterNames) {
@@ -109,9 +120,21 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
       const cluster = enabledByName.get(name)!;
       this.#runningClusters.set(name, {
         cluster,
+        epoch: epochByStore.get(cluster.store),
         following: startContinuousBackup(this.#boot, cluster, this.#sharedLimits),
       });
     }
+  }
+
+  /** A store whose key cannot be read is left out. Its continuous backups report that. */
+  async #readWritingEpochs(): Promise<Map<string, number>> {
+    const { stores } = this.#boot;
+    const epochByStore = new Map<string, number>();
+    for (const name of stores.names) {
+      const epoch = await stores.readWritingEpoch(name).catch(() => undefined);
+      if (epoch !== undefined) epochByStore.set(name, epoch);
+    }
+    return epochByStore;
   }
 
   /** Stops a cluster in the background, because storing its buffered changes can take long. */

@@ -8,7 +8,7 @@ import {
   outcomeEvents,
   type StoredChunk,
 } from '@etcd-kloset/jobs/internal';
-import { type Cluster, clusterByName, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type Cluster, clusterByName, type SnapshotSummary, withWritingEpoch } from '@etcd-kloset/kloset';
 import {
   verifyChunkMac,
   commitDraft,
@@ -38,7 +38,8 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
   const startedAt = performance.now();
   const spanAttributes = { 'kloset.cluster': clusterName, 'kloset.store': storeName };
   return await runInSpan(telemetry.tracer, 'commit', spanAttributes, async () => {
-    const { store, ring } = await stores.openForCluster(storeName, 'backup', { name: clusterName });
+    const { store, ring: ownRing } = await stores.openForCluster(storeName, 'backup', { name: clusterName });
+    const ring = withWritingEpoch(ownRing, job.data.epoch ?? ownRing.epoch, new Date());
     const cluster = clusterByName(store, ring, clusterName);
     const draft = await loadDraft(run, cluster);
     const storedChunksBySequence = await staging.results(backupId, attemptId!);

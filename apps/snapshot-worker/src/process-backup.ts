@@ -89,12 +89,12 @@ export async function processBackup(
       async (cancellationSignal) => {
         if (job.data.step === 'read') {
           await requireWritableStore(backupJobContext);
-          await context.slots.run(isUrgent, cancellationSignal, (waitForSlot) =>
+          const epoch = await context.slots.run(isUrgent, cancellationSignal, (waitForSlot) =>
             readClusterAndStageChunks(backupJobContext, waitForSlot, cancellationSignal),
           );
           await prioritizeCommit(backupJobContext);
           // The store was reachable, so any earlier outage is over.
-          await job.updateData({ ...job.data, step: 'commit', outageSince: undefined });
+          await job.updateData({ ...job.data, step: 'commit', epoch, outageSince: undefined });
         }
         await waitForChildren(backupJobContext.redis, job, jobLockToken);
         return await commitBackup(backupJobContext, cancellationSignal);

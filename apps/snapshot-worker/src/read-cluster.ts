@@ -1,5 +1,10 @@
 import { addChild, emitOnce, getBackupOrigin } from '@etcd-kloset/jobs/internal';
-import { clusterByName, EXTRA_BASE_FULL_EVERY_MS, isExtraBaseSnapshot } from '@etcd-kloset/kloset';
+import {
+  clusterByName,
+  EXTRA_BASE_FULL_EVERY_MS,
+  isExtraBaseSnapshot,
+  KlosetStoreError,
+} from '@etcd-kloset/kloset';
 import {
   draftSnapshot,
   type MakeSink,
@@ -26,12 +31,14 @@ import { getKeepForMs } from '@etcd-kloset/platform';
 /**
  * The `read` step: spools the snapshot stream at etcd's full speed, stages the new rows as chunks as space
  * allows, and stages the draft for the `commit` step.
+ *
+ * @returns the key epoch of the draft
  */
 export async function readClusterAndStageChunks(
   run: BackupRun,
   waitForSlot: WaitForSlot,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<number> {
   const { job, metrics, redis, stores, telemetry } = run;
   const { backup: backupId, attempt: attemptId, cluster, store } = job.data;
   const startedAt = performance.now();
@@ -69,6 +76,7 @@ export async function readClusterAndStageChunks(
     await progressReporter.flushAndStop();
   }
   metrics.stageDuration.record((performance.now() - startedAt) / 1000, { stage: 'read' });
+  return openedStore.ring.epoch;
 }
 
 /**
@@ -83,7 +91,11 @@ async function readDefinitionFromStore({ job, registry }: BackupRun): Promise<Re
       .listProblems()
       .find(({ kind, cluster: name }) => kind === 'unreadable' && name === cluster);
     if (unreadableDefinitionProblem !== undefined)
-      throw new PlatformError('cluster.unknown', unreadableDefinitionProblem.message);
+      throw unreadableDefinitionProblem.needsNewerKey === true
+        ? new KlosetStoreError('key.epoch', unreadableDefinitionProblem.message, {
+            context: { needsNewerKey: true },
+          })
+        : new PlatformError('cluster.unknown', unreadableDefinitionProblem.message);
     throw new PlatformError('cluster.unknown', `There is no cluster ${JSON.stringify(cluster)} any more.`, {
       advice:
         'It was removed after the backup was requested, or this worker still runs with an older configuration because a rollout has not finished.',

@@ -187,7 +187,7 @@ spec:
           expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code=~"certificate.expiring|key.expiring|lock.expiring"})
           labels: *severity
           annotations:
-            summary: 'A client certificate, a key or an object lock expires: {{ or $labels.cluster $labels.store }}'
+            summary: 'A client certificate, a key or an object lock expires: {{ or $labels.cluster $labels.store "the services" }}'
             description: *details
             runbook: docs/runbook.md#klosetexpiring
 

@@ -140,9 +140,10 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'retention by t
     await site.command(['keys', 'rotate', '--overlap', '7d']);
     await site.command(['keys', 'writer', '--output', findFile('new.key')]);
     renameSync(findFile('new.key'), site.store.writerKeyFile);
-    await site.until('the problem', async () => (await findProblems(/^key\./)).length > 0);
+    await site.until('both problems', async () => (await findProblems(/^key\./)).length > 1);
     expect(await findProblems(/^key\./)).toMatchObject([
       { code: 'key.expiring', store: 'main', clusters: ['edge'] },
+      { code: 'key.expiring', cause: expect.stringContaining('store-keeper') as string },
     ]);
 
     const job = await queueThroughApi('edge');

@@ -182,7 +182,7 @@ type Result = NonNullable<JobView['result']>;
 
 /**
  * Checks job results against the store index, because other programs can write to Redis. A result stays
- * `proven` only if the store confirms it or cannot be reached.
+ * `proven` only if the store confirms it, cannot be reached, or has it under a newer key.
  */
 export async function verifyResultsAgainstIndex(
   storeIndex: StoreIndexService,
@@ -229,6 +229,7 @@ function findContradictingProof(
   if (result?.proof !== 'proven' || storeState?.scannedAt === undefined || storeState.error !== undefined)
     return undefined;
   const indexedCluster = findIndexedCluster(storeState.clustersByFolder, cluster);
+  if (indexedCluster?.newerKeyIds?.includes(result.snapshot) === true) return undefined;
   if (indexedCluster === undefined || !hasSnapshot(indexedCluster, result.snapshot)) return 'missing';
   // For older snapshots the index holds only the id.
   const kept = indexedCluster.newest.get(result.snapshot);

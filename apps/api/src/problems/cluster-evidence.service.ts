@@ -99,8 +99,11 @@ export class ClusterEvidenceService {
       backsItselfUp: backsItselfUp(cluster),
       isRetired: this.inventory.isRetired(cluster),
       droppedAt: this.inventory.findDropTime(cluster),
+      // One problem of the services reports their old key for all clusters.
+      needsNewerKey: false,
       readError:
         error ??
+        evidence.readError ??
         (isStale ? `The cluster's backups were last read at ${checkedAt.toISOString()}.` : undefined),
     };
   }

@@ -10,6 +10,7 @@ import {
   CHUNKS_QUEUE,
   copiesQueue,
   drillsQueue,
+  exchangeHeldKeys,
   findRetriedFailures,
   findUnrunDrill,
   findUnservedQueues,
@@ -33,6 +34,7 @@ import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { DeliveryLog } from './delivery-log.ts';
+import { findOutdatedKeys } from './outdated-keys.ts';
 import { readReportsAndDropExpired } from './reported-problems.ts';
 
 const MAINTENANCE_LATE_MS = 3 * 24 * 60 * MINUTE_MS;
@@ -207,7 +209,9 @@ export class InstallationEvidenceService {
       const mayHaveLostDeliveryLog =
         hasWebhookWithoutStatus &&
         webhookDeliveryStatuses.every(({ lastSuccessAt }) => lastSuccessAt === undefined);
+      const outdatedKeys = await findOutdatedKeys(boot.stores, await exchangeHeldKeys(redis, []));
       return {
+        outdatedKeys: outdatedKeys.keys,
         unservedQueues: await findUnservedQueues(redis, [CHUNKS_QUEUE], maxWaitMs),
         hasFollower: await hasLiveFollower(redis),
         failingChannels: webhookDeliveryStatuses.flatMap(({ name, error }) =>
@@ -216,11 +220,16 @@ export class InstallationEvidenceService {
         reported: reportedProblems,
         undecided: [
           ...(hasReporter ? [] : REPORTED_CODES),
+          ...(outdatedKeys.isComplete ? [] : (['key.expiring'] as const)),
           ...(mayHaveLostDeliveryLog ? (['channel.failing'] as const) : []),
         ],
       };
     });
-    return { undecided: REDIS_DEPENDENT_CODES, ...redisEvidence, configurationError: boot.live.rejection };
+    return {
+      undecided: [...REDIS_DEPENDENT_CODES, 'key.expiring'],
+      ...redisEvidence,
+      configurationError: boot.live.rejection,
+    };
   }
 
   async #readStoreQueueEvidence(store: string, maxWaitMs: number) {

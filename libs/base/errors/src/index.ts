@@ -2,6 +2,7 @@
 
 export { KlosetError, isKlosetError, type ErrorContext, type KlosetErrorOptions } from './kloset-error.ts';
 export { describeError } from './describe-error.ts';
+export { needsNewerKey } from './needs-newer-key.ts';
 export {
   decodeText,
   type DecodeOptions,

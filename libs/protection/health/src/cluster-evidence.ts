@@ -23,6 +23,9 @@ export interface Expectations extends HealthPolicy {
 const ABANDONED_MS = 7 * DAY_MS;
 const MIN_TASK_OVERDUE_MS = 3 * DAY_MS;
 
+const NEWER_KEY_NEEDED =
+  'The keys of the store were rotated, and the newest backups cannot be assessed with the old key.';
+
 const TASK_NAMES: Partial<Record<RecordedTask, string>> = { locks: 'lock extension' };
 
 export function toClusterEvidence(
@@ -32,6 +35,15 @@ export function toClusterEvidence(
   expected: Expectations,
 ): ClusterEvidence {
   const { newest, restorable, dataLoss, policy } = stored;
+  if (stored.needsNewerKey === true)
+    return {
+      name,
+      store,
+      policy: expected,
+      backups: undefined,
+      needsNewerKey: true,
+      readError: NEWER_KEY_NEEDED,
+    };
   return {
     ...stored.operations,
     ...toMaintenanceEvidence(stored, expected.now),
@@ -75,6 +87,7 @@ export function isAbandoned(
 }
 
 export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): MaintenanceEvidence {
+  if (stored.needsNewerKey === true) return {};
   const { lastCheck, policy, taskResults = {} } = stored;
   let damageFoundAt = lastCheck?.sound === false ? lastCheck.time : undefined;
   let retentionStop: MaintenanceEvidence['retentionStop'];

@@ -1,4 +1,5 @@
 /* The part of a reading from which snapshots are listed. */
+import { needsNewerKey } from '@etcd-kloset/errors';
 import { type Cluster, listClusterObjects, listSnapshots, type SnapshotSummary } from '@etcd-kloset/kloset';
 
 /** A summary without its large fields. */
@@ -16,6 +17,8 @@ export interface KeptSnapshots {
   readonly newest: ReadonlyMap<string, KeptSnapshot>;
   readonly pinnedIds: readonly string[];
   readonly unreadableIds: readonly string[];
+  /** The unreadable snapshots that need a newer key than the reader has. */
+  readonly newerKeyIds?: readonly string[];
   /** The ids of the forgotten snapshots that still exist. A locked store has hundreds, and one text needs the least memory. */
   readonly forgottenIds: string;
   /** When the last of their records was stored, by the store's clock. */
@@ -47,6 +50,7 @@ export async function readKeptSnapshots(cluster: Cluster): Promise<KeptSnapshots
     newest: new Map(newest.map((each) => [each.id, each])),
     pinnedIds: snapshots.flatMap(({ summary, isPinned }) => (isPinned ? summary.id : [])),
     unreadableIds,
+    newerKeyIds: unreadable.flatMap(({ id, error }) => (needsNewerKey(error) ? id : [])),
     forgottenIds: listing.snapshots.filter((id) => !keptIds.has(id)).join(),
     lastArrivalMs: ids.reduce((latestMs, id) => Math.max(latestMs, +listing.arrivals.get(id)!), 0),
     streamedBytes: snapshots.reduce((sum, { summary }) => sum + summary.bytes.stream, 0),

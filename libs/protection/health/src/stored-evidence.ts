@@ -7,6 +7,7 @@ import {
   toMassDeletionReport,
 } from '@etcd-kloset/catalog';
 import { type DataLoss, findDataLoss } from '@etcd-kloset/change-log';
+import { needsNewerKey } from '@etcd-kloset/errors';
 import { type DrillReport, isDrillReport, readNewestReports } from '@etcd-kloset/drill';
 import {
   type Cluster,
@@ -23,6 +24,7 @@ import {
   type MassDeletionPolicy,
   type ProtectionPolicy,
   readDamagedDigests,
+  readEpochEnd,
   readMassDeletions,
   readRetirementTime,
   readSummaryAndEpoch,
@@ -72,6 +74,8 @@ export interface StoredEvidence extends LockEvidence {
   /** Ids of snapshots that were written with a revoked key. */
   readonly retiredKeySnapshotIds: readonly string[];
   readonly unreadable: readonly Pick<UnreadableSnapshot, 'id' | 'error'>[];
+  /** Set if a rotation has replaced the reader's key, and the newest backups may need the new one. The rest is then incomplete. */
+  readonly needsNewerKey?: true | undefined;
   /** When the cluster was first backed up, even if retention has removed that snapshot. */
   readonly firstBackupAt?: string | undefined;
   /** Set if the folder has tables but no snapshot: when one of them was written. A commit writes its record seconds later. */
@@ -180,7 +184,19 @@ export async function readStoredEvidence(
     deletionPolicy,
   );
   const taskResults = await readTaskResults(cluster, journal);
+  const changeLogEvidence = await readChangeLogEvidence(
+    cluster,
+    hasChangeLog ? newestSnapshot : undefined,
+    restorableEvidence.newestVerified,
+    [checkReport, drillReport],
+  );
+  // Segments of a newer epoch look like damaged ones. Without a signed rotation, such objects are damaged or forged.
+  const mayNeedNewerKey =
+    unreadable.some(({ error }) => needsNewerKey(error)) ||
+    changeLogEvidence.changeLog?.unusable !== undefined;
   return {
+    ...(mayNeedNewerKey &&
+      (await readEpochEnd(cluster.store, cluster.ring)) !== undefined && { needsNewerKey: true }),
     ...restorableEvidence,
     restorable: scheduledBackupEvidence.restorable ?? restorableEvidence.restorable,
     newest: newestSnapshot,
@@ -190,12 +206,7 @@ export async function readStoredEvidence(
     orphanedSince: findOrphanedTableTime(cluster, listing),
     lastDrill: drillReport !== undefined && isDrillReport(drillReport) ? drillReport : undefined,
     lastCheck: checkReport && { time: checkReport.time, sound: checkReport['sound'] === true },
-    ...(await readChangeLogEvidence(
-      cluster,
-      hasChangeLog ? newestSnapshot : undefined,
-      restorableEvidence.newestVerified,
-      [checkReport, drillReport],
-    )),
+    ...changeLogEvidence,
     bytes: listing.bytes,
     policy,
     ownerPolicy: layers.owner,

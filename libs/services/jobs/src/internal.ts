@@ -17,6 +17,7 @@ export { findRetriedFailures, findUnrunDrill, findUnservedQueues } from './queue
 export { toRedisError, unwrapReplies } from './redis/redis-errors.ts';
 export { readWorkerCounts } from './queues/worker-counts.ts';
 export { countLiveFollowers, hasLiveFollower } from './stores/follower-assignment.ts';
+export { exchangeHeldKeys, type HeldKey, KEY_REPORT_INTERVAL_MS } from './stores/held-keys.ts';
 export { countStoredChunks } from './staging/staging.ts';
 export { recordDailySizes } from './stores/daily-sizes.ts';
 export {

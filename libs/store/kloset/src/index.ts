@@ -184,7 +184,9 @@ export {
 } from './cluster/cluster-folder.ts';
 export { arrivedAfterEpochEnd, classifyRetiredKeyWrite } from './keys/late-writes-with-retired-keys.ts';
 export { readEpochStartTimes } from './key-management/epoch-announcements.ts';
+export { withWritingEpoch } from './keys/overlap.ts';
 export {
+  readEpochEnd,
   requireCurrentEpoch,
   requireCurrentMaintenanceKey,
   requireNewestEpoch,

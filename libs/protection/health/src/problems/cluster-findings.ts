@@ -41,6 +41,13 @@ function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Find
       cause: 'The cluster has disappeared from the configuration file, and has not been backed up since.',
       remedy: 'Add the cluster to the configuration again, or retire it.',
     };
+  if (cluster.needsNewerKey === true)
+    yield {
+      code: 'key.expiring',
+      severity: 'critical',
+      cause: cluster.readError!,
+      remedy: "Ask the store's owner for a new key.",
+    };
   if (lastFailure !== undefined)
     yield {
       code: 'backup.failed',

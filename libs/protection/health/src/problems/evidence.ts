@@ -52,6 +52,8 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly droppedAt?: string | undefined;
   /** Why the stored evidence may be outdated. */
   readonly readError?: string | undefined;
+  /** The reader's key is older than the newest backups. `readError` says so. */
+  readonly needsNewerKey?: boolean | undefined;
   /** Undefined if the store has not been read. */
   readonly backups: BackupEvidence | undefined;
   /** One object that was hidden or overwritten. There may be more. No object is named if the findings were flooded. */
@@ -238,6 +240,14 @@ interface ReplicationEvidence {
   readonly failed: readonly { readonly cluster: string; readonly error?: Failure | undefined }[];
 }
 
+/** A key of a running service that a rotation has replaced. */
+export interface OutdatedKey {
+  readonly service: string;
+  readonly store: string;
+  /** RFC 3339. */
+  readonly retiresAt: string;
+}
+
 export interface ServiceEvidence extends PartialEvidence {
   /** Why Redis cannot be used. */
   readonly redisError?: Failure | undefined;
@@ -246,6 +256,7 @@ export interface ServiceEvidence extends PartialEvidence {
   /** The queues that all backups need, and that have jobs and no worker. */
   readonly unservedQueues?: readonly string[] | undefined;
   readonly hasFollower?: boolean | undefined;
+  readonly outdatedKeys?: readonly OutdatedKey[] | undefined;
   readonly failingChannels?: readonly { readonly name: string; readonly error: Failure }[] | undefined;
   /** Why the configuration file was rejected. */
   readonly configurationError?: string | undefined;

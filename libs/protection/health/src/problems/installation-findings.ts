@@ -1,7 +1,7 @@
 /* The rules that detect the problems of stores and of the services. */
 import { formatTime } from '@etcd-kloset/errors';
 import { findMaintenanceProblems } from './cluster-findings.ts';
-import { type ExpiringLock, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
+import { type ExpiringLock, type OutdatedKey, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
 import { PROBLEM_KINDS } from './problem-kinds.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
@@ -131,6 +131,21 @@ function* findMissingWorkerProblems({
   }
 }
 
+function buildOutdatedKeysFinding(keys: readonly OutdatedKey[], now: Date): Finding {
+  const listDistinct = (field: keyof OutdatedKey): string[] =>
+    [...new Set(keys.map((key) => key[field]))].sort();
+  const [stores, [retiresAt]] = [listDistinct('store'), listDistinct('retiresAt')];
+  const isRetired = Date.parse(retiresAt!) <= +now;
+  return {
+    code: 'key.expiring',
+    subject: 'services',
+    ...(isRetired ? { severity: 'critical' } : { clusters: [] }),
+    cause: `These services still need the new key of the store${stores.length === 1 ? '' : 's'} ${formatTruncatedList(stores)}: ${listDistinct('service').join(', ')}. Their key ${isRetired ? 'was' : 'is'} retired at ${formatTime(retiresAt!)}.`,
+    remedy:
+      'Create new keys with `etcd-kloset keys writer` and `etcd-kloset keys maintenance`, and replace the key files of the services in any order. They need no restart.',
+  };
+}
+
 /** The API derives the problem list every few seconds, so a longer pause means that it was not running. */
 const INTERRUPTION_MS = 5 * 60_000;
 
@@ -144,7 +159,7 @@ export function* findServiceProblems(
   previousTime: string | undefined,
   now: Date,
 ): Generator<Finding> {
-  const { redisError, failingChannels = [], configurationError, reported = [] } = services;
+  const { redisError, failingChannels = [], configurationError, outdatedKeys = [], reported = [] } = services;
   const endedOutageFields = { remedy: 'Wait for the backups to catch up.', endedAt: now.toISOString() };
   if (redisError !== undefined)
     yield {
@@ -168,6 +183,7 @@ export function* findServiceProblems(
       ...endedOutageFields,
     };
   yield* findMissingWorkerProblems(services);
+  if (outdatedKeys.length > 0) yield buildOutdatedKeysFinding(outdatedKeys, now);
   if (services.hasFollower === false && laggingClusters.length > 0)
     yield {
       code: 'follower.stopped',

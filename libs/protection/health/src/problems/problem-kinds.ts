@@ -148,7 +148,7 @@ export const PROBLEM_KINDS = {
   'etcd.v2-keys': defineProblemKind('warning', 'Keys of the v2 API are not backed up', []),
   'certificate.expiring': defineProblemKind('warning', 'Client certificate expires', []),
   'lock.expiring': defineProblemKind('warning', 'Object locks expire', ['store.endangered']),
-  'key.expiring': defineProblemKind('warning', 'Clusters still use the old key', ['store.endangered']),
+  'key.expiring': defineProblemKind('warning', 'Old key still in use', ['store.endangered']),
   'host-files.missing': defineProblemKind('warning', 'Host files are not backed up', []),
   'schedule.too-slow': defineProblemKind('warning', 'Schedule cannot meet the RPO', ['cluster.due']),
   'retention.stopped': defineProblemKind('warning', 'Incident holds restore points', ['retention.stopped']),

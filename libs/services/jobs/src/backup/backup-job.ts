@@ -72,6 +72,8 @@ export const backupJobSchema = z.strictObject({
    * stores the chunks itself.
    */
   sealsItself: z.boolean().optional(),
+  /** The key epoch in which the cluster was read. The worker that commits may have another one. */
+  epoch: z.number().int().positive().optional(),
   /** Set once a worker has found the database large, and had no slot for it. */
   isLarge: z.boolean().optional(),
   /** Set if the cluster backs itself up. The worker then stores a request in its journal, and waits for the answer. */

@@ -1,4 +1,4 @@
-import { isKlosetError } from '@etcd-kloset/errors';
+import { isKlosetError, needsNewerKey } from '@etcd-kloset/errors';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import {
   DelayedError,
@@ -16,7 +16,7 @@ import { type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
 import { toRedisError } from '../redis/redis-errors.ts';
 import { toJobFailure, formatFailure } from './job-state.ts';
-import { type KindOf, kindOfQueue, type QueueName } from './queue-names.ts';
+import { type KindOf, kindOfQueue, type QueueKind, type QueueName } from './queue-names.ts';
 import { backOffMs, QUEUE_POLICIES, type QueuePolicy } from './queue-policies.ts';
 
 export interface OpenWorkerOptions {
@@ -34,8 +34,8 @@ export interface OpenWorkerOptions {
 
 /**
  * Processes one job and reports failure by throwing. A {@link KlosetError} that is not `retryable` fails the
- * job permanently. Any other error is retried after the policy's back-off. A full Redis postpones the job
- * without using up an attempt.
+ * job permanently. Any other error is retried after the policy's back-off. A full Redis, or a key that is
+ * older than the job's data, postpones the job without using up an attempt.
  * `signal` is aborted when the lock is lost or the worker shuts down. The processor should then throw
  * promptly, and another worker reruns the job.
  */
@@ -84,6 +84,11 @@ export function openWorker<Name extends QueueName, Result>(
         await postponeJob(job, token);
         throw new DelayedError();
       }
+      if (KINDS_WAITING_FOR_KEYS.includes(kind) && needsNewerKey(error)) {
+        await redis.client.hset(worker.toKey(job.id!), 'failedReason', formatFailure(toJobFailure(error)));
+        await postponeJob(job, token);
+        throw new DelayedError();
+      }
       throw await throttleAndConvertToBullError(error, worker, policy);
     } finally {
       runningJob.done();
@@ -124,7 +129,9 @@ export function setConcurrency(worker: Worker, concurrency: number): void {
     (worker['mainLoopQueue'] as { add(task: Promise<void>): void } | null)?.add(Promise.resolve());
 }
 
-const FULL_REDIS_PAUSE_MS = 5000;
+/** The jobs of these queues carry data that another service has encrypted or signed, possibly with a newer key. */
+const KINDS_WAITING_FOR_KEYS: readonly QueueKind[] = ['backups', 'chunks', 'thaws'];
+const POSTPONE_MS = 5000;
 
 function isRedisFull(error: unknown): boolean {
   return toRedisError(error)?.code === 'redis.full';
@@ -136,7 +143,7 @@ function isRedisFull(error: unknown): boolean {
  */
 async function postponeJob(job: Job, token: string | undefined): Promise<void> {
   try {
-    await job.moveToDelayed(Date.now() + FULL_REDIS_PAUSE_MS, token);
+    await job.moveToDelayed(Date.now() + POSTPONE_MS, token);
   } catch (error) {
     // After a disk error Redis rejects every write. The lock then expires, and another worker takes the job.
     if (!isRedisFull(error)) throw error;

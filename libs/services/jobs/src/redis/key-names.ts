@@ -47,6 +47,8 @@ export const keys = {
   kept: (prefix: string, store: string) => `${prefix}:kept:${store}`,
   /** The live followers and the clusters assigned to each. */
   followers: (prefix: string) => `${prefix}:followers`,
+  /** The key epochs that the running services have, scored by when each report expires. */
+  heldKeys: (prefix: string) => `${prefix}:held-keys`,
   /** The daily size history of a store. */
   sizes: (prefix: string, store: string) => `${prefix}:sizes:${store}`,
   /** Snapshots that retention removed from a store. Replication does not copy them there again. */

@@ -40,6 +40,8 @@ export interface RegistryProblem {
   readonly store: string;
   readonly cluster: string | undefined;
   readonly message: string;
+  /** Set if the definition becomes readable once this service has the store's new key. */
+  readonly needsNewerKey?: true;
 }
 
 /** The precondition of a change: a version, `new` for no existing cluster, or undefined for none. */

@@ -1,4 +1,4 @@
-import { describeError, isKlosetError } from '@etcd-kloset/errors';
+import { describeError, isKlosetError, needsNewerKey } from '@etcd-kloset/errors';
 import { clusterByName, type KeyRing } from '@etcd-kloset/kloset';
 import { type StorePool } from '../stores/store-pool.ts';
 import { type RegisteredCluster, type RegistryProblem } from './registry-types.ts';
@@ -115,7 +115,7 @@ export class OpenedDefinitions {
     const encodedEntry = encodeEntry(entry);
     const cachedVerification = this.#openedDefinitions.get(cacheKey);
     const clusterOrProblem =
-      cachedVerification?.text === encodedEntry
+      cachedVerification?.text === encodedEntry && !('needsNewerKey' in cachedVerification.result)
         ? cachedVerification.result
         : await this.#verifyAndParseEntry(entry);
     this.#openedDefinitions.set(cacheKey, { text: encodedEntry, result: clusterOrProblem });
@@ -181,7 +181,8 @@ function verifyEntryWithStoreKey(
     return parseRegistryEntry(entry, definitionInput, isSigned);
   } catch (error) {
     if (!isKlosetError(error)) throw error;
-    return buildIgnoredDefinitionProblem(entry, describeError(error));
+    const problem = buildIgnoredDefinitionProblem(entry, describeError(error));
+    return needsNewerKey(error) ? { ...problem, needsNewerKey: true } : problem;
   }
 }
 

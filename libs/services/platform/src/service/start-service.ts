@@ -6,6 +6,8 @@ import { type OpsServer, startOpsServer } from '../health/ops-server.ts';
 import { createNestLogger } from '../logs/logger.ts';
 import { type Boot, waitForAbort } from './boot.ts';
 import { requireSameKeysForReplication, requireUsableRedis } from './startup-requirements.ts';
+import { shareKeyEpochs } from '../stores/share-key-epochs.ts';
+import { type Background } from '../workers/background-loop.ts';
 
 /** Creates a service's Nest module for a process. */
 export type ModuleFactory = (boot: Boot) => DynamicModule;
@@ -37,11 +39,13 @@ export async function startService(
   const { service, health, telemetry, log, config } = boot;
   let opsServer: OpsServer | undefined;
   let app: INestApplicationContext | undefined;
+  let keyEpochLoop: Background | undefined;
   const shutDown = async (): Promise<void> => {
     boot.shutdownController.requestShutdown();
     // The ops server closes after the application, so that probes work during the drain.
     await runAllStepsDespiteErrors(
       () => app?.close(),
+      () => keyEpochLoop?.stop(),
       () => opsServer?.close(),
       () => boot.close(),
     );
@@ -61,7 +65,10 @@ export async function startService(
       clearTimeout(interimServiceTimer);
       return interimService?.stop();
     });
-    if (isRedisReady) app = await createApplication(moduleFactory(boot), boot);
+    if (isRedisReady) {
+      keyEpochLoop = await shareKeyEpochs(boot);
+      app = await createApplication(moduleFactory(boot), boot);
+    }
     return { app, ops: opsServer, stop };
   } catch (error) {
     await stop().catch((laterError: unknown) =>

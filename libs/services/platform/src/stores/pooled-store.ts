@@ -43,8 +43,8 @@ type PooledStoreOptions = Omit<StorePoolOptions, 'stores'> & {
 /** One store of the pool. */
 export class PooledStore {
   readonly config: StoreConfig;
+  readonly keys: StoreKeys;
   readonly #options: PooledStoreOptions;
-  readonly #keys: StoreKeys;
   /** The storage without retries, for health checks. */
   readonly #storageWithoutRetries: Storage;
   readonly #storageWithRetries: Storage;
@@ -72,7 +72,7 @@ export class PooledStore {
     this.config = config;
     this.#expectedStoreId = config.id;
     this.#options = options;
-    this.#keys = new StoreKeys(config, warnOnce);
+    this.keys = new StoreKeys(config, warnOnce);
     this.#storageWithoutRetries = createObservedStorage(
       createReopeningStorage(
         redactUrl(config.url),
@@ -90,16 +90,16 @@ export class PooledStore {
   }
 
   hasKeyFor(purpose: StoreNeed): boolean {
-    return this.#keys.hasKeyFor(purpose);
+    return this.keys.hasKeyFor(purpose);
   }
 
   async loadKeyRingForReading(): Promise<KeyRing> {
-    return (await this.#keys.readWriterOrMaintenanceRing()) ?? (await this.open('read')).ring;
+    return (await this.keys.readWriterOrMaintenanceRing()) ?? (await this.open('read')).ring;
   }
 
   async open(purpose: StoreNeed): Promise<OpenedStore> {
     const store = await this.openWithoutKey();
-    const ring = await this.#withTimeout(this.#keys.openKeyRing(store, purpose));
+    const ring = await this.#withTimeout(this.keys.openKeyRing(store, purpose));
     await store.restoreRootFiles?.();
     const { config } = this;
     // A restore may fall back to older versions of objects that were overwritten or deleted.

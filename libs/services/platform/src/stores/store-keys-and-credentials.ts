@@ -13,6 +13,7 @@ import {
   requireKeyBelongsToStore,
   type Store,
   withCopyTimes,
+  withWritingEpoch,
 } from '@etcd-kloset/kloset';
 import { decodeText, withoutLineEnding } from '@etcd-kloset/errors';
 import { type S3Credentials, StorageError } from '@etcd-kloset/storage';
@@ -37,6 +38,7 @@ export class StoreKeys {
   readonly #onWarning: (sentence: string) => void;
   readonly #cachedRings = new Map<Role, KeptRing>();
   #keyFiles: { readonly names: string; readonly listedAtMs: number } | undefined;
+  #serviceEpochs: readonly number[] = [];
 
   constructor(config: StoreConfig, onWarning: (sentence: string) => void) {
     this.#config = config;
@@ -56,8 +58,41 @@ export class StoreKeys {
     );
   }
 
+  async readKeyEpoch(purpose: StoreNeed): Promise<number | undefined> {
+    return (await this.#readCredentialRing(purpose))?.epoch;
+  }
+
+  async readWritingEpoch(): Promise<number | undefined> {
+    const ring = await this.#readCredentialRing('backup');
+    return ring && this.#withSharedEpoch(ring).epoch;
+  }
+
+  /** The epochs come from Redis, so they can only select a key that is still valid. */
+  #withSharedEpoch(ring: KeyRing): KeyRing {
+    return withWritingEpoch(ring, Math.min(ring.epoch, ...this.#serviceEpochs), new Date());
+  }
+
+  /** Reads a writer or maintenance key from its file, without the store. */
+  async #readCredentialRing(purpose: StoreNeed): Promise<KeyRing | undefined> {
+    const role = this.#chooseKeyRole(purpose);
+    if (role === undefined || role === 'owner') return undefined;
+    const { credential } = await readCredentialFile(this.#listKeyFilesForRole(role)[0]!);
+    return createCredentialRing(credential);
+  }
+
+  setServiceEpochs(epochs: readonly number[]): void {
+    // A new epoch shows a rotation, which an owner key must not learn of minutes later.
+    if (Math.max(...epochs) > Math.max(...this.#serviceEpochs)) this.#keyFiles = undefined;
+    this.#serviceEpochs = epochs;
+  }
+
   /** @throws PlatformError `store.no-key`, KlosetStoreError `key.*` */
   async openKeyRing(store: Store, purpose: StoreNeed): Promise<KeyRing> {
+    const ring = await this.#openNewestKeyRing(store, purpose);
+    return purpose === 'backup' ? this.#withSharedEpoch(ring) : ring;
+  }
+
+  async #openNewestKeyRing(store: Store, purpose: StoreNeed): Promise<KeyRing> {
     const role = this.#chooseKeyRole(purpose);
     if (purpose === 'decrypt' && !this.hasKeyFor(purpose)) throw this.#needsOwnerKeyError();
     if (purpose === 'keep' && !this.hasKeyFor(purpose)) throw this.#needsMaintenanceKeyError();
@@ -93,11 +128,7 @@ export class StoreKeys {
   async readWriterOrMaintenanceRing(): Promise<KeyRing | undefined> {
     const role = this.#chooseKeyRole('read');
     if (role === undefined || role === 'owner') return undefined;
-    const [file] = this.#listKeyFilesForRole(role);
-    return (
-      (await this.#cachedRings.get(role)?.ring) ??
-      createCredentialRing((await readCredentialFile(file!)).credential)
-    );
+    return this.#cachedRings.get(role)?.ring ?? this.#readCredentialRing('read');
   }
 
   /** The least privileged configured key that suffices. */

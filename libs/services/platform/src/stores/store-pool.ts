@@ -66,6 +66,17 @@ export interface StorePool {
    * @throws what {@link open} throws
    */
   loadKeyRingForReading(name: string): Promise<KeyRing>;
+  /**
+   * The epoch of the writer or maintenance key that serves a purpose, or undefined for an owner key. It needs no request
+   * to the store.
+   *
+   * @throws KlosetStoreError `key.*`
+   */
+  readKeyEpoch(name: string, purpose: StoreNeed): Promise<number | undefined>;
+  /** Like {@link readKeyEpoch}, for the epoch in which a store that is opened for `backup` writes now. */
+  readWritingEpoch(name: string): Promise<number | undefined>;
+  /** Sets the key epochs of all running services. A store that is opened for `backup` writes in the oldest valid one. */
+  setServiceEpochs(name: string, epochs: readonly number[]): void;
   /** Checks a store within a time limit. Store errors are returned, not thrown. */
   checkHealth(name: string): Promise<StoreHealth>;
   close(): Promise<void>;
@@ -110,6 +121,9 @@ export function createStorePool(options: StorePoolOptions): StorePool {
     openForCluster: async (name, purpose, cluster) => requireStore(name).openForCluster(purpose, cluster),
     loadKeyRingForReading: async (name) => requireStore(name).loadKeyRingForReading(),
     openWithoutKey: async (name) => requireStore(name).openWithoutKey(),
+    readKeyEpoch: async (name, purpose) => requireStore(name).keys.readKeyEpoch(purpose),
+    readWritingEpoch: async (name) => requireStore(name).keys.readWritingEpoch(),
+    setServiceEpochs: (name, epochs) => requireStore(name).keys.setServiceEpochs(epochs),
     checkHealth: async (name) => checkHealth(requireStore(name), healthTimeoutMs),
     async close() {
       await Promise.all([...pooledStoresByName.values()].map((store) => store.close()));

@@ -78,6 +78,24 @@ export async function requireNextEpochNotStarted(
 }
 
 /**
+ * Returns when the keys of an epoch are retired (RFC 3339). It is undefined if no rotation has ended that epoch, or if the
+ * epoch is newer than the ring.
+ *
+ * @throws StorageError
+ */
+export async function readEpochEnd(
+  store: Store,
+  ring: KeyRing,
+  epoch = ring.epoch,
+): Promise<string | undefined> {
+  if (epoch !== ring.epoch) return ring.epochs.find((each) => each.epoch > epoch)?.created;
+  const announcement = await readAnnouncement(store, ring, epoch + 1);
+  return typeof announcement === 'object' && isAnnouncementTrusted(ring, announcement)
+    ? announcement.begins
+    : undefined;
+}
+
+/**
  * A credential from an earlier release cannot verify the owner's signature, so it accepts any announcement.
  */
 function isAnnouncementTrusted(ring: KeyRing, { isByOwner }: Pick<Announcement, 'isByOwner'>): boolean {
@@ -195,7 +213,8 @@ function warnOrThrowForRotatedKeys(
   );
 }
 
-function formatRenewalAdvice({ role, clusterOnly: onlyAllowedCluster }: KeyRing): string {
+function formatRenewalAdvice({ role, clusterOnly: onlyAllowedCluster, epoch, epochs }: KeyRing): string {
+  if (epochs.some((each) => each.epoch > epoch)) return 'give the new key to the services that still lack it';
   if (role === 'owner') return 'ask another owner to add you again with `etcd-kloset keys add`';
   const clusterFlag =
     onlyAllowedCluster === undefined ? '' : ` --cluster ${JSON.stringify(onlyAllowedCluster.name)}`;

@@ -199,7 +199,10 @@ function unknownEpochError({ role, currentEpoch }: HeldKeys, epoch: number): Klo
     epoch > currentEpoch
       ? `This object needs key epoch ${epoch}, but the given ${describeRole(role)} key is from epoch ${currentEpoch}: the keys were rotated since.`
       : `This object needs key epoch ${epoch}, which the given ${describeRole(role)} key does not include.`,
-    { advice: "Ask the store's owner for a new key.", context: { epoch, current: currentEpoch } },
+    {
+      advice: "Ask the store's owner for a new key.",
+      context: { epoch, current: currentEpoch, needsNewerKey: epoch > currentEpoch },
+    },
   );
 }
 

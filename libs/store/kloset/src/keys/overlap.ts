@@ -13,3 +13,14 @@ export function withOldestValidEpoch(ring: KeyRing, now: Date): KeyRing {
   );
   return endingIndex === -1 ? ring : { ...ring, epoch: ring.epochs[endingIndex - 1]!.epoch };
 }
+
+/**
+ * Returns a ring that writes in the given epoch, or in the oldest valid one if the given one is about to end. If the ring
+ * lacks that epoch, its keys throw `key.epoch`.
+ */
+export function withWritingEpoch(ring: KeyRing, requestedEpoch: number, now: Date): KeyRing {
+  const epoch = Math.max(requestedEpoch, withOldestValidEpoch(ring, now).epoch);
+  return epoch === ring.epoch
+    ? ring
+    : { ...ring, epoch, announcingPublicKey: () => ring.ownerPublicKey(epoch) };
+}
