@@ -254,4 +254,35 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     for (let megabytes = 0; megabytes < 20; megabytes++) await writer.put('large', 'x'.repeat(1e6));
     await until(hasExtraBase);
   });
+
+  it('stores the point before a revision that is too large, reports a gap, and continues from a snapshot', async () => {
+    const first = start();
+    for (let at = 0; at <= 50_000; at += 125)
+      await writer.txn(
+        Array.from({ length: 125 }, (_, index) => ({ key: `/many/${at + index}`, value: 'x' })),
+      );
+    const [earlierGaps, earlierSnapshots] = [await events('cluster.gap'), await snapshots()];
+    const before = Number(await writer.put('a', 'before the large deletion'));
+    await writer.delete('/many/', '/many0');
+    await until(async () => (await snapshots()) > earlierSnapshots);
+    await reached(await writer.put('a', 'after the large deletion'));
+    const gaps = [
+      ...earlierGaps,
+      { after: before, reason: expect.stringContaining('50,000 keys') as string },
+    ];
+    expect(await events('cluster.gap')).toMatchObject(gaps);
+    const segments = await readSegmentOutlines(clusterByName(made.store, made.ring, 'prod'), new Date(0));
+    expect(segments.filter(({ after, to }) => after < to && to >= before).map(({ to }) => to)).toEqual([
+      before,
+      before + 2,
+    ]);
+
+    // Another replica compares the last revisions with etcd, and must skip the large one.
+    await first.beforeApplicationShutdown();
+    const snapshotsBeforeRestart = await snapshots();
+    start();
+    await reached(await writer.put('a', 'after the restart'));
+    expect(await snapshots()).toBe(snapshotsBeforeRestart);
+    expect(await events('cluster.gap')).toMatchObject(gaps);
+  });
 });

@@ -67,7 +67,7 @@ export class ChainManager {
       return this.chain;
     await this.#state.pendingSegments.flush(signal);
     const { clusterId: etcdClusterId } = client;
-    // Do not resume if the watch has omitted changes, because a resumed watch would omit them again.
+    // Do not resume if the watch has omitted changes or refused a large revision, because a resumed watch would do so again.
     const resumePoint =
       this.break?.cause === 'omission' ? undefined : await this.#syncClockAndReadResumePoint(etcdClusterId);
     const resumedRevisionsOrBreak =

@@ -74,6 +74,8 @@ export class ClusterWatcher {
             cause: 'compaction',
             reason: `etcd has compacted the changes after revision ${afterRevision}.`,
           };
+        else if (error.code === 'etcd.revision-too-large')
+          chainManager.break ??= { after: afterRevision, cause: 'omission', reason: error.message };
         else if (!this.#connectionAbortController.signal.aborted) {
           if (!this.#isDisconnected)
             warn?.(`continuous backup is interrupted and will be retried: ${error.message}`);

@@ -33,19 +33,19 @@ export class RecentRevisions implements HistoryTail {
 
 /**
  * @param to a revision that etcd has reached
- * @returns no checkpoints if etcd has compacted that revision
+ * @param after the revisions up to this one are left out
+ * @returns no checkpoints if etcd has compacted that revision, or if it is too large
  * @throws EtcdError
  */
 export async function readRecentRevisions(
   client: EtcdClient,
   to: number,
   signal: AbortSignal,
+  after = to - COMPARED_REVISIONS,
 ): Promise<RecentRevisions> {
   const recentRevisions = new RecentRevisions(to);
   // Start after the compaction revision, because that revision itself may lack its deletions.
-  const startRevision = BigInt(
-    (await client.findOldestReadableRevision(Math.max(1, to - COMPARED_REVISIONS), to)) + 1,
-  );
+  const startRevision = BigInt((await client.findOldestReadableRevision(Math.max(1, after), to)) + 1);
   if (startRevision > to) return recentRevisions;
   try {
     for await (const receivedRevision of convertWatchEventsToRows(
@@ -57,7 +57,11 @@ export async function readRecentRevisions(
       if (recentRevisions.checkpoints.has(to)) return recentRevisions;
     }
   } catch (error) {
-    if (!(error instanceof EtcdError) || error.code !== 'etcd.compacted') throw error;
+    if (!(error instanceof EtcdError)) throw error;
+    if (error.code === 'etcd.revision-too-large') {
+      const largeRevision = Number(error.context['revision']);
+      if (largeRevision < to) return readRecentRevisions(client, to, signal, largeRevision);
+    } else if (error.code !== 'etcd.compacted') throw error;
   }
   return new RecentRevisions(to);
 }

@@ -1,4 +1,4 @@
-import { unlessCancelled } from './connection-settings.ts';
+import { type RevisionLimit, unlessCancelled } from './connection-settings.ts';
 import { rankSnapshotSources } from './choose-members.ts';
 import { type Alarm, GRPC_PROXY, type Member, type MemberHash, type MemberStatus } from './member-types.ts';
 import { type Endpoint } from './endpoint.ts';
@@ -67,6 +67,7 @@ export class EtcdClient {
   readonly #session: Session;
   readonly #directory: MemberDirectory;
   readonly #hashTimeoutMs: number;
+  readonly #revisionLimit: RevisionLimit | undefined;
   readonly #received: ReceivedBytes;
   readonly #close: () => void;
 
@@ -75,12 +76,18 @@ export class EtcdClient {
     clusterId: bigint,
     session: Session,
     directory: MemberDirectory,
-    options: { hashTimeoutMs: number; received: ReceivedBytes; close: () => void },
+    options: {
+      hashTimeoutMs: number;
+      revisionLimit?: RevisionLimit | undefined;
+      received: ReceivedBytes;
+      close: () => void;
+    },
   ) {
     this.clusterId = formatId(clusterId);
     this.#session = session;
     this.#directory = directory;
     this.#hashTimeoutMs = options.hashTimeoutMs;
+    this.#revisionLimit = options.revisionLimit;
     this.#received = options.received;
     this.#close = options.close;
   }
@@ -379,7 +386,7 @@ export class EtcdClient {
       watchMember(
         (from) => startMemberWatch(member, encodeWatchRequest(from, rest.fragments === true)),
         readRevision,
-        rest,
+        { ...rest, revisionLimit: this.#revisionLimit },
       );
     return watchCluster(
       { listRankedMembers: () => rankSnapshotSources(this), watch: watchOneMember },

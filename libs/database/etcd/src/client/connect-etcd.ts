@@ -50,6 +50,7 @@ export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClien
     await session.authenticate();
     return new EtcdClient(clusterId, session, memberDirectory, {
       hashTimeoutMs: connection.hashTimeoutMs ?? HASH_TIMEOUT_MS,
+      revisionLimit: connection.revisionLimit,
       received: receivedBytesCounter,
       close,
     });

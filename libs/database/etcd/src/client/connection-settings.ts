@@ -25,6 +25,8 @@ export interface EtcdConnection {
    * slowly read streams, but lowers the throughput over long distances.
    */
   readonly windowBytes?: number | undefined;
+  /** A watch fails at a revision that exceeds this limit, because it holds each revision in memory. Default: no limit. */
+  readonly revisionLimit?: RevisionLimit | undefined;
   /** Connect only to the given endpoints, not to the client URLs that members advertise. Default: false. */
   readonly onlyEndpoints?: boolean;
   /** Patterns of the only addresses to connect to, advertised URLs included: see {@link EndpointFilter}. Default: any. */
@@ -33,6 +35,12 @@ export interface EtcdConnection {
   readonly onUnreachable?: (error: EtcdError) => void;
   /** Cancels all current and future calls of the client. */
   readonly signal?: AbortSignal;
+}
+
+export interface RevisionLimit {
+  readonly keys: number;
+  /** The total size of the changed keys and their new values. */
+  readonly bytes: number;
 }
 
 /** TLS settings. The PEM files are reread for every connection, so that rotated certificates are used. */

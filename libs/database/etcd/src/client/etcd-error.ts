@@ -29,6 +29,8 @@ export type EtcdErrorCode =
   | 'etcd.restored'
   /** The response exceeds this client's size limit. */
   | 'etcd.too-much'
+  /** One revision changes more keys than the services accept from a watch. They continue with a full snapshot. */
+  | 'etcd.revision-too-large'
   /** The request has more bytes or operations than the member accepts. */
   | 'etcd.request-too-large'
   /** The database has reached its quota and rejects writes. */

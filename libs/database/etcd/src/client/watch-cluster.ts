@@ -28,8 +28,8 @@ const LASTING_MS = 60_000;
  *
  * Nothing is read ahead while the consumer is busy. To stop, leave the loop or abort the signal.
  *
- * @throws EtcdError `etcd.compacted`, with `context.compactRevision`; `etcd.restored`; or the last error if
- * all attempts have failed for half a minute
+ * @throws EtcdError `etcd.compacted`, with `context.compactRevision`; `etcd.restored`; `etcd.revision-too-large`,
+ * with `context.revision`; or the last error if all attempts have failed for half a minute
  */
 export async function* watchCluster(
   cluster: WatchedCluster,

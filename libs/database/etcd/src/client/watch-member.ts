@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cancelledError } from './connection-settings.ts';
+import { formatBytes, formatCount } from '@etcd-kloset/errors';
+import { cancelledError, type RevisionLimit } from './connection-settings.ts';
 import { EtcdError } from './etcd-error.ts';
 import { type MemberProbes, waitUntilMemberFreezes } from './frozen-member.ts';
 import { GRPC, type GrpcStatus } from './grpc/call.ts';
@@ -40,6 +41,7 @@ export interface WatchOptions {
 export interface MemberWatchOptions extends WatchOptions {
   /** Asks for fragmented responses, which are expensive for etcd. The watch then ends as soon as it has caught up. */
   readonly fragments?: boolean | undefined;
+  readonly revisionLimit?: RevisionLimit | undefined;
 }
 
 /** All changes of one revision. */
@@ -79,7 +81,7 @@ const MAX_MESSAGE_BYTES = 64 * 1024 * 1024;
  *
  * @param startWatch starts a watch at a revision
  * @param readClusterRevision returns the cluster's linearizable revision
- * @throws EtcdError `etcd.too-much` if a response is too long and has to be requested in fragments
+ * @throws EtcdError `etcd.too-much` if a response is too long and has to be requested in fragments; `etcd.revision-too-large`
  */
 export async function* watchMember(
   startWatch: (from: bigint) => Promise<WatchCall>,
@@ -99,7 +101,7 @@ export async function* watchMember(
     startRevision > 1n && options.mayStartAtCompaction !== true ? startRevision - 1n : startRevision,
   );
   const { endpoint, answer: responseStream, cancel, probes: livenessProbes } = call;
-  const watchProgress = new WatchProgress(startRevision, precedingRevisionKeyValues);
+  const watchProgress = new WatchProgress(startRevision, precedingRevisionKeyValues, options.revisionLimit);
   const watchEndController = new AbortController();
   let lagOrFreezeError: EtcdError | undefined;
   signal?.addEventListener('abort', cancel, { once: true });
@@ -177,8 +179,11 @@ class WatchProgress {
   #memberRevision: bigint | undefined;
   /** The events of the last revision, while further fragments may follow. */
   #events: WatchedEvent[] = [];
+  #eventBytes = 0;
+  readonly #limit: RevisionLimit | undefined;
 
-  constructor(from: bigint, before: readonly Uint8Array[] | undefined) {
+  constructor(from: bigint, before: readonly Uint8Array[] | undefined, limit: RevisionLimit | undefined) {
+    this.#limit = limit;
     this.#from = from;
     this.#precedingRevisionChanges = before?.values();
     this.last = from - 1n;
@@ -197,24 +202,40 @@ class WatchProgress {
     }
   }
 
-  /** Adds a response and returns the revisions that it completes. */
-  assembleRevisionsFromResponse({ header, isCreated, isFragment, events }: WatchResponse): WatchedRevision[] {
-    if (events.length === 0) return isCreated ? [] : [{ revision: header.revision, events }];
+  /** Adds a response and yields the revisions that it completes. */
+  *assembleRevisionsFromResponse({
+    header,
+    isCreated,
+    isFragment,
+    hasEvents,
+    events,
+  }: WatchResponse): Generator<WatchedRevision> {
+    if (!hasEvents) {
+      if (!isCreated) yield { revision: header.revision, events: [] };
+      return;
+    }
     this.#memberRevision = header.revision;
-    const completeRevisions: WatchedRevision[] = [];
-    const finishRevision = (): void => {
-      if (this.#events.length > 0) completeRevisions.push({ revision: this.last, events: this.#events });
-      this.#events = [];
-    };
     for (const event of events) {
       if (event.revision === this.#from - 1n) this.#requireEventSeenBefore(event);
       if (event.revision < this.#from) continue;
-      if (event.revision !== this.last) finishRevision();
+      if (event.revision !== this.last && this.#events.length > 0) yield this.#takeRevision();
       this.last = event.revision;
       this.#events.push(event);
+      this.#eventBytes += event.keyValue.length;
+      if (
+        this.#limit !== undefined &&
+        (this.#events.length > this.#limit.keys || this.#eventBytes > this.#limit.bytes)
+      )
+        throw revisionTooLargeError(event.revision, this.#limit);
     }
-    if (!isFragment) finishRevision();
-    return completeRevisions;
+    if (!isFragment && this.#events.length > 0) yield this.#takeRevision();
+  }
+
+  #takeRevision(): WatchedRevision {
+    const completeRevision = { revision: this.last, events: this.#events };
+    this.#events = [];
+    this.#eventBytes = 0;
+    return completeRevision;
   }
 
   /**
@@ -282,6 +303,14 @@ function compactedError(endpoint: string, from: bigint, compactRevision: bigint)
       advice: 'Take a snapshot, and restart continuous backup from there.',
       context: { endpoint, compactRevision: Number(compactRevision) },
     },
+  );
+}
+
+function revisionTooLargeError(revision: bigint, { keys, bytes }: RevisionLimit): EtcdError {
+  return new EtcdError(
+    'etcd.revision-too-large',
+    `Revision ${revision} changes more than ${formatCount(keys)} keys or ${formatBytes(bytes)} at once, which is too much for a process that serves many clusters.`,
+    { advice: 'Take a full snapshot.', context: { revision: Number(revision) } },
   );
 }
 

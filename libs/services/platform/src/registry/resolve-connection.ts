@@ -23,6 +23,9 @@ type ConnectionFields = Pick<
   | 'storedSecrets'
 >;
 
+/** A changed key needs about 2 kB of memory, and the services' processes are shared by many clusters. */
+const REVISION_LIMIT = { keys: 50_000, bytes: 32 * 1024 * 1024 };
+
 interface ConnectionOptions {
   /** From `ClusterRegistry.readSecrets`. Required for a definition with stored credentials. */
   readonly credentials?: Credentials | undefined;
@@ -60,6 +63,7 @@ export async function resolveConnection(
     endpoints,
     onlyEndpoints,
     allowedEndpoints,
+    revisionLimit: REVISION_LIMIT,
     tls: tls === undefined ? undefined : { ...(await resolveTls(tls, resolveSecretPath)), ...storedTlsPems },
     auth: auth === undefined ? undefined : await resolveAuth(definition, auth, resolveSecretPath, options),
   };

@@ -23,7 +23,9 @@ export interface WatchResponse extends WithHeader {
   compactRevision: bigint;
   /** Whether the next message continues this response. */
   isFragment: boolean;
-  events: WatchedEvent[];
+  hasEvents: boolean;
+  /** Each event is decoded when it is reached, because a million decoded events need far more memory than their message. */
+  readonly events: Iterable<WatchedEvent>;
 }
 
 /**
@@ -45,6 +47,7 @@ export function encodeWatchRequest(from: bigint, fragments: boolean): Buffer {
 }
 
 export function decodeWatchResponse(message: Uint8Array): WatchResponse {
+  const eventBounds: number[] = [];
   const response: WatchResponse = {
     header: createEmptyHeader(),
     isCreated: false,
@@ -52,7 +55,8 @@ export function decodeWatchResponse(message: Uint8Array): WatchResponse {
     cancelReason: '',
     compactRevision: 0n,
     isFragment: false,
-    events: [],
+    hasEvents: false,
+    events: decodeEvents(message, eventBounds),
   };
   readFields(message, {
     varint(field, value) {
@@ -64,10 +68,17 @@ export function decodeWatchResponse(message: Uint8Array): WatchResponse {
     bytes(field, value) {
       if (field === 1) response.header = decodeHeader(value);
       else if (field === 6) response.cancelReason = Buffer.from(value).toString('utf8');
-      else if (field === 11) response.events.push(decodeEvent(value));
+      else if (field === 11) eventBounds.push(value.byteOffset - message.byteOffset, value.length);
     },
   });
+  response.hasEvents = eventBounds.length > 0;
   return response;
+}
+
+/** @param bounds the offset and the length of each event */
+function* decodeEvents(message: Uint8Array, bounds: readonly number[]): Generator<WatchedEvent> {
+  for (let at = 0; at < bounds.length; at += 2)
+    yield decodeEvent(message.subarray(bounds[at], bounds[at]! + bounds[at + 1]!));
 }
 
 function decodeEvent(message: Uint8Array): WatchedEvent {
