@@ -11,6 +11,7 @@ import {
   keys,
   lastRuns,
   listChangedClusters,
+  openQueue,
   openWorker,
   REQUESTS_QUEUE,
   writeRequestState,
@@ -99,6 +100,16 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
   function takeRequests(): typeof requests {
     return openWorker(boot.redis, REQUESTS_QUEUE, async ({ data: { request, cluster, labels } }) => {
       const place = { cluster, store: 'main', backup: request };
+      // A request whose backup has no job counts as lost after some seconds.
+      const backups = openQueue(boot.redis, 'backups.main');
+      const job = {
+        ...place,
+        version: 1,
+        trigger: 'queue',
+        step: 'read',
+        requestedAt: new Date().toISOString(),
+      } as const;
+      await backups.add('backup', job, { jobId: request }).finally(() => backups.close());
       await writeRequestState(boot.redis, {
         ...place,
         request,
@@ -256,7 +267,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
   });
 
   it('stores the point before a revision that is too large, reports a gap, and continues from a snapshot', async () => {
+    follow(0.2);
     const first = start();
+    await reached(await writer.put('a', 'before the keys'));
     for (let at = 0; at <= 50_000; at += 125)
       await writer.txn(
         Array.from({ length: 125 }, (_, index) => ({ key: `/many/${at + index}`, value: 'x' })),

@@ -20,6 +20,7 @@ import {
   putSegment,
   putReport,
   encryptRecord,
+  rotateKeys,
   snapshotRecordName,
   tableName,
   type Cluster,
@@ -120,6 +121,39 @@ describe('the state of a cluster', () => {
       newestVerified: before.id,
       state: 'too-old',
       retiredKeySnapshotIds: [made.id],
+    });
+  });
+
+  describe.each([
+    { data: 'a snapshot', damage: 'store.damaged', write: () => put(1) },
+    {
+      data: 'a segment',
+      damage: 'change-log.unusable',
+      write: () =>
+        putSegment(
+          cluster,
+          { etcdCluster: 'cdf818194e3a8c32', after: 1, to: 2, times: [[2, +now / 1000]] },
+          { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() },
+          now,
+        ),
+    },
+  ])('with $data of a newer key epoch', ({ damage, write }) => {
+    async function listCodesAfterWriteWith(newBundle: MasterBundle): Promise<string[]> {
+      const oldRing = createCredentialRing(issueWriterCredential(bundle));
+      cluster = { ...cluster, ring: createOwnerRing(newBundle) };
+      await write();
+      cluster = { ...cluster, ring: oldRing };
+      return (await state(4)).health.problems.map(({ code }) => code);
+    }
+    beforeEach(() => put(3));
+
+    it('asks for the new key, and reports no damage', async () => {
+      const rotated = await rotateKeys(cluster.store, bundle, { overlapMs: 24 * HOUR });
+      expect(await listCodesAfterWriteWith(rotated)).toEqual(['key.expiring']);
+    });
+
+    it('reports damage if no owner has announced that epoch', async () => {
+      expect(await listCodesAfterWriteWith(addEpoch(bundle, now))).toEqual([damage]);
     });
   });
 

@@ -23,8 +23,8 @@ type ConnectionFields = Pick<
   | 'storedSecrets'
 >;
 
-/** A changed key needs about 2 kB of memory, and the services' processes are shared by many clusters. */
-const REVISION_LIMIT = { keys: 50_000, bytes: 32 * 1024 * 1024 };
+/** A changed key needs about 1 kB of memory, and the services' processes are shared by many clusters. */
+const REVISION_LIMIT = { keys: 50_000, bytes: 32_000_000 };
 
 interface ConnectionOptions {
   /** From `ClusterRegistry.readSecrets`. Required for a definition with stored credentials. */
