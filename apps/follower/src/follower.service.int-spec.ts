@@ -227,7 +227,13 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     await reached(await writer.put('a', '7'));
     expect(await snapshots()).toBe(2);
     expect(await events('cluster.gap')).toEqual([
-      { cluster: 'prod', store: 'main', after, reason: expect.stringContaining('compacted') as string },
+      {
+        cluster: 'prod',
+        clusterLabels: {},
+        store: 'main',
+        after,
+        reason: expect.stringContaining('compacted') as string,
+      },
     ]);
   });
 
