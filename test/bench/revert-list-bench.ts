@@ -42,11 +42,9 @@ try {
     { length: numberOption('updates', 20_000) },
     (_, index) => pods[index % pods.length]!,
   );
-  await forEachConcurrently(
-    updates,
-    { atOnce: 32 },
-    async ({ key, value }) => void (await client.put(key, value)),
-  );
+  await forEachConcurrently(updates, { atOnce: 32 }, async ({ key, value }) => {
+    await client.put(key, value);
+  });
   const revision = Number((await client.status()).revision);
   const hasStoredUpdates = async (): Promise<boolean> => {
     const { stdout } = await runAndMeasure(process.execPath, toArguments('restore-points', '--json'), env);

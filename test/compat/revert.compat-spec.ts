@@ -79,7 +79,7 @@ await describeWith(
       await (incident.store?.(scene) ?? (hasChangeLog ? bed.waitUntilStored() : bed.backUp()));
       if ('burst' in found) {
         const { items } = await bed.kube.client.list('/api/v1/namespaces/neighbour/configmaps');
-        delete expected[`configmaps neighbour/old-${namespace}`];
+        Reflect.deleteProperty(expected, `configmaps neighbour/old-${namespace}`);
         for (const {
           metadata: { name },
           data,

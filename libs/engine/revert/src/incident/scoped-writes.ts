@@ -92,7 +92,12 @@ export function observeWrite(
   const object = next ?? previous;
   const recordedMs = getLastWriteMs(next);
   return {
-    ...{ key, place, revision, type, fields, manager },
+    key,
+    place,
+    revision,
+    type,
+    fields,
+    manager,
     kind: getStringAtPath(object, 'kind'),
     labels: getFields(object, 'metadata', 'labels'),
     uid: getMetadata(object, 'uid'),
