@@ -69,7 +69,7 @@ async function* iterateAllJobs(
               iterateFinishedJobs(
                 redis,
                 queues,
-                ['completed', 'failed'],
+                isStateWanted('committed') ? ['completed', 'failed'] : ['failed'],
                 after?.part === 'ended' ? after : undefined,
               ),
             ]
