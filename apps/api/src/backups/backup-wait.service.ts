@@ -6,7 +6,7 @@ import { unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
 import { type JobView } from '../contract/routes/backups.ts';
-import { EventHubService } from '../events/event-hub.service.ts';
+import { EventHubService } from '../event-hub/event-hub.service.ts';
 import { createRejectingLimiter } from '../http/concurrency-limits.ts';
 import { BackupsService } from './backups.service.ts';
 import { requireReliableBackup } from './require-reliable-backup.ts';

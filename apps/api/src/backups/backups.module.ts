@@ -2,7 +2,7 @@ import { type RedisHandle, Staging } from '@etcd-kloset/jobs/internal';
 import { BOOT, type Boot, getStagingLimits } from '@etcd-kloset/platform';
 import { Module } from '@nestjs/common';
 import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
-import { EventsModule } from '../events/events.module.ts';
+import { EventHubModule } from '../event-hub/event-hub.module.ts';
 import { InventoryModule } from '../inventory/inventory.module.ts';
 import { REDIS } from '../redis/redis-monitor.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
@@ -15,7 +15,7 @@ import { OrdersModule } from '../orders/orders.module.ts';
 
 /** Backup jobs: from the request to the final event. */
 @Module({
-  imports: [ClusterAccessModule, EventsModule, InventoryModule, OrdersModule, StoreIndexModule],
+  imports: [ClusterAccessModule, EventHubModule, InventoryModule, OrdersModule, StoreIndexModule],
   controllers: [BackupsController],
   providers: [
     BackupsService,

@@ -3,7 +3,7 @@ import { connectRedis, emitEvent, type RedisHandle } from '@etcd-kloset/jobs/int
 import { createLogger } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { openEventFeed, type EventFilter } from './event-feed.ts';
-import { EventHubService } from './event-hub.service.ts';
+import { EventHubService } from '../event-hub/event-hub.service.ts';
 
 await describeWith(requireRedis(), 'the event hub', (program) => {
   let server: RedisServer;

@@ -8,7 +8,7 @@ import {
   type StreamedEvent,
 } from '@etcd-kloset/jobs/internal';
 import { unlessAborted } from '@etcd-kloset/timing';
-import { type EventHubService } from './event-hub.service.ts';
+import { type EventHubService } from '../event-hub/event-hub.service.ts';
 
 type PastItem =
   | { readonly is: 'event'; readonly streamed: StreamedEvent }

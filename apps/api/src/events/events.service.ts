@@ -11,7 +11,7 @@ import { FILE_NAMES } from '../http/secret-paths-token.ts';
 import { waitForDrain, createCloseSignal } from '../http/stream-response.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { type EventFeed, type EventFilter, type FeedItem, openEventFeed } from './event-feed.ts';
-import { EventHubService } from './event-hub.service.ts';
+import { EventHubService } from '../event-hub/event-hub.service.ts';
 import { tailorEvent } from './tailor-event.ts';
 
 const MAX_READERS = 200;

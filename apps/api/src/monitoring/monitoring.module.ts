@@ -2,7 +2,7 @@ import { Module } from '@nestjs/common';
 import { BackupsModule } from '../backups/backups.module.ts';
 import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
 import { CopiesModule } from '../copies/copies.module.ts';
-import { EventsModule } from '../events/events.module.ts';
+import { EventHubModule } from '../event-hub/event-hub.module.ts';
 import { InventoryModule } from '../inventory/inventory.module.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { MetricsTasks } from './metrics.tasks.ts';
@@ -16,7 +16,7 @@ import { ProblemsModule } from '../problems/problems.module.ts';
     ClusterAccessModule,
     InventoryModule,
     CopiesModule,
-    EventsModule,
+    EventHubModule,
     ProblemsModule,
     StoreIndexModule,
   ],

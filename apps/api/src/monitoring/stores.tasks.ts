@@ -2,7 +2,7 @@ import { type Boot, type Rounds, startBackgroundLoop } from '@etcd-kloset/platfo
 import { MINUTE_MS, unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
-import { EventHubService } from '../events/event-hub.service.ts';
+import { EventHubService } from '../event-hub/event-hub.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';

@@ -5,7 +5,7 @@ import { mapConcurrently, MINUTE_MS, unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
-import { EventHubService } from '../events/event-hub.service.ts';
+import { EventHubService } from '../event-hub/event-hub.service.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type SchedulerContext, removeLegacySchedulers, startDueBackups } from './start-due-backups.ts';
