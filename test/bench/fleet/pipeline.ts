@@ -19,6 +19,8 @@ import { combineWork, numberedNames, ServedFleet, type Work, WORKERS } from './s
 const CLUSTERS = numberOption('clusters', 200);
 const LARGE_FLEET = numberOption('large-fleet', 2000);
 const SNAPSHOTS = numberOption('snapshots', 500);
+/** A replica reads all policies a minute after its start. That belongs to the work of the start. */
+const FIRST_ROUNDS_MS = 90_000;
 const MIB = 1024 * 1024;
 
 const receiver = await WebhookReceiver.start(() => ({ status: 200 }));
@@ -66,6 +68,7 @@ try {
 
   console.log('## Three replicas');
   const replicas = await Promise.all([fleet.run('api'), fleet.run('api')]);
+  await sleep(FIRST_ROUNDS_MS);
   await fleet.backUp(measured.slice(0, CLUSTERS / 2));
   compare(await measureBackups(measured));
   await Promise.all(replicas.map((replica) => replica.stop()));
@@ -116,7 +119,6 @@ async function addClusters(names: readonly string[], brokenPrefix: string): Prom
 async function measureBackups(clusters: readonly string[]): Promise<Work> {
   await fleet.settle();
   const idle = await fleet.measure(() => sleep(MINUTE_MS));
-  const redisBytes = await fleet.readRedisInfo('used_memory');
   const total = await fleet.measure(async () => {
     const startMs = performance.now();
     await fleet.backUp(clusters);
@@ -126,17 +128,31 @@ async function measureBackups(clusters: readonly string[]): Promise<Work> {
   });
   const work = combineWork(total, idle, (all, part) => (all - (part * total.ms) / idle.ms) / clusters.length);
   console.log(`  an idle minute: ${formatWork(idle)}\n  one backup: ${formatWork(work)}`);
-  const addedRedisBytes = (await fleet.readRedisInfo('used_memory')) - redisBytes;
   const memory = fleet
     .list('api', ...WORKERS)
     .map((each) => `${each.service} ${Math.round(each.peakRss() / MIB)}`);
+  console.log(`  peak memory in MiB: ${memory.join(', ')}`);
+  const [backupBytes, readingBytes] = await Promise.all([
+    measureKeys(['emitted:*', 'request:*']).then(
+      async ({ bytes }) => bytes / (await measureKeys(['request:*'])).count,
+    ),
+    measureKeys(['schedule:reading/*']).then(({ bytes, count }) => bytes / count),
+  ]);
   console.log(
-    `  peak memory in MiB: ${memory.join(', ')}; Redis has ${Math.round(redisBytes / MIB)} MiB, and ${Math.round(addedRedisBytes / clusters.length)} more bytes for each backup`,
+    `  Redis uses ${Math.round((await fleet.readRedisInfo('used_memory')) / MIB)} MiB. It keeps ${Math.round(backupBytes)} bytes ` +
+      `of each backup for up to eight days, and a reading has ${Math.round(readingBytes)} bytes`,
   );
   return work;
 }
 
-/** A backup fails while the API is down. The work is that of the first minute after the start. */
+async function measureKeys(patterns: readonly string[]): Promise<{ count: number; bytes: number }> {
+  const { client, prefix } = fleet.system.redis;
+  const names = (await Promise.all(patterns.map((pattern) => client.keys(`${prefix}:${pattern}`)))).flat();
+  const sizes = await Promise.all(names.map((name) => client.memory('USAGE', name)));
+  return { count: names.length, bytes: sizes.reduce<number>((sum, size) => sum + (size ?? 0), 0) };
+}
+
+/** A backup fails while the API is down. The work is that of the first rounds after the start. */
 async function measureRestart(brokenName: string): Promise<Work & { readonly jobs: number }> {
   const { client, prefix } = fleet.system.redis;
   await fleet.register([brokenName], closedEndpoints);
@@ -149,7 +165,7 @@ async function measureRestart(brokenName: string): Promise<Work & { readonly job
   const findAlarm = () => receiver.received.slice(messageCount).find(({ body }) => body.includes(brokenName));
   const work = await fleet.measure(async () => {
     await fleet.run('api');
-    await Promise.all([sleep(MINUTE_MS), pollUntil(findAlarm, { intervalMs: 500 })]);
+    await Promise.all([sleep(FIRST_ROUNDS_MS), pollUntil(findAlarm, { intervalMs: 500 })]);
   });
   const jobs =
     (await client.zcard(`${prefix}:backups.main:completed`)) +
