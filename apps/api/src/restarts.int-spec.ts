@@ -13,11 +13,13 @@ import {
   type RedisHandle,
 } from '@etcd-kloset/jobs/internal';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
+import { QueueGetters } from 'bullmq';
 import { sampleBackupResult, startFakeSnapshotWorker } from './spec-support/backup-worker.ts';
 import { call, until } from './spec-support/call.ts';
 import { putRecords } from './spec-support/put-records.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
+import { ReadingsService } from './store-index/readings.service.ts';
 
 const CLUSTERS = ['recovered', 'broken', 'busy', 'quiet', 'later'];
 
@@ -70,16 +72,13 @@ await describeWith(requireRedis(), 'an API with a job history', (program) => {
   const listEventTypes = async (): Promise<string[]> =>
     (await redis.client.xrange(keys.events(redis.prefix), '-', '+')).map(([, fields]) => fields[1]!);
 
-  /** Returns the ids of the jobs that any client loads while `action` runs. */
+  /** Returns the ids of the jobs that the API loads while `action` runs. */
   async function listLoadedJobs(action: () => Promise<unknown>): Promise<Set<string>> {
-    const monitor = await redis.client.monitor();
-    const commands: string[] = [];
-    monitor.on('monitor', (_time, args: string[]) => commands.push(args.slice(0, 2).join(' ')));
+    const getJob = jest.spyOn(QueueGetters.prototype, 'getJob');
     await action();
-    await redis.client.echo('end');
-    await until(() => commands.includes('echo end'), Boolean);
-    monitor.disconnect();
-    return new Set(commands.flatMap((command) => /^hgetall .*:backups\.main:(.*)/i.exec(command)?.[1] ?? []));
+    const ids = new Set(getJob.mock.calls.map(([id]) => id));
+    getJob.mockRestore();
+    return ids;
   }
 
   beforeAll(async () => {
@@ -139,6 +138,7 @@ await describeWith(requireRedis(), 'an API with a job history', (program) => {
     failing.delete('recovered');
     await backUp('recovered');
     await waitForMessages(3);
+    await until(listEventTypes, (types) => types.includes('problem.resolved'));
     await until(
       () => lastRuns(redis, 'main'),
       ({ failedBackups }) => !failedBackups.has('recovered'),
@@ -151,12 +151,25 @@ await describeWith(requireRedis(), 'an API with a job history', (program) => {
     for (const [index, key] of readingKeys.entries()) await redis.client.set(key, oldReadings[index]!);
     const eventCount = (await listEventTypes()).length;
     failing.add('later').add('quiet');
+    // The first reading of one cluster lasts until the new failure has been reported.
+    const firstReading = Promise.withResolvers<undefined>();
+    const update = Reflect.get(ReadingsService.prototype, 'update');
+    jest.spyOn(ReadingsService.prototype, 'update').mockImplementation(async function (
+      this: ReadingsService,
+      place,
+      maxAges,
+    ) {
+      if (place.name === 'busy') await firstReading.promise;
+      return update.call(this, place, maxAges);
+    });
     let newJob = '';
     const loadedJobs = await listLoadedJobs(async () => {
       api = await start();
       newJob = await backUp('later');
       await waitForMessages(4);
     });
+    firstReading.resolve(undefined);
+    jest.restoreAllMocks();
     expect([...loadedJobs]).toEqual([newJob]);
 
     const notifier = api;

@@ -7,8 +7,8 @@ import { countSnapshots, type StoreState, sumMeasuredStoreSizes } from '../store
 
 /** Stores up to this size are measured hourly. Larger ones are measured proportionally less often, but at least daily. */
 const HOURLY_OBJECTS = 100_000;
-/** A store with up to this many objects is measured after every new snapshot, because listing it takes at most ten requests. */
-const CHEAP_OBJECTS = 10_000;
+/** A store with up to this many objects is measured after every new snapshot, because listing it takes one request. */
+const CHEAP_OBJECTS = 1000;
 
 /** Measures a store if that is due, unless another replica has done so. @throws StorageError, JobsError */
 export async function updateMeasures(

@@ -30,6 +30,7 @@ describe('two replicas', () => {
       return Promise.resolve();
     },
     pexpire: () => Promise.resolve(),
+    del: (key: string) => Promise.resolve(values.delete(key)),
   };
 
   /** Runs the elections of the replicas in this order. @returns whether each would notify */
@@ -70,6 +71,18 @@ describe('two replicas', () => {
     expect(await first.election.probeRedisAndElect()).toEqual({ wasRedisEmptied: true });
     await first.state.save(NOTIFIED_STATE);
     expect(await first.election.probeRedisAndElect()).toEqual({ wasRedisEmptied: false });
+  });
+
+  it('hand the role over at once if the leader stops in the middle of an election', async () => {
+    isRedisFull = false;
+    const [stop, slowRead] = [new AbortController(), Promise.withResolvers<undefined>()];
+    jest.spyOn(first.state, 'adoptFromRedis').mockReturnValue(slowRead.promise);
+    const election = first.election.probeRedisAndElect(stop.signal);
+    stop.abort();
+    await first.election.resign();
+    slowRead.resolve(undefined);
+    await election;
+    expect(await elect(second)).toEqual([true]);
   });
 
   it('leave an outage of Redis to the leader, although it has not notified yet', async () => {

@@ -54,10 +54,14 @@ export class NotifierElection {
     return this.#isLeader;
   }
 
-  /** Probes Redis, decides whether this replica notifies in the next round, and brings the state up to date. */
-  async probeRedisAndElect(): Promise<RedisEvidence> {
+  /**
+   * Probes Redis, decides whether this replica notifies in the next round, and brings the state up to date.
+   *
+   * @param signal is aborted before `resign`, which does not wait for a running election
+   */
+  async probeRedisAndElect(signal?: AbortSignal): Promise<RedisEvidence> {
     try {
-      return await this.#electInRedis();
+      return await this.#electInRedis(signal);
     } catch (error) {
       const redisError = toRedisError(error);
       if (redisError === undefined) throw error;
@@ -82,10 +86,11 @@ export class NotifierElection {
     );
   }
 
-  async #electInRedis(): Promise<RedisEvidence> {
+  async #electInRedis(signal: AbortSignal | undefined): Promise<RedisEvidence> {
     const sharedState = this.#state;
     await withRedisTimeout(probeRedisWrite(this.#boot.fastRedis));
     await sharedState.adoptFromRedis();
+    if (signal?.aborted === true) return {};
     let isLeader = await this.#acquireRedisLease();
     sharedState.isRedisAvailable = true;
     if (isLeader && !this.#isLeader) {

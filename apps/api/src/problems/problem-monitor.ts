@@ -84,7 +84,7 @@ export class ProblemMonitor {
 
   async #assessProblemsAndNotify(source: MonitorSource, signal: AbortSignal): Promise<void> {
     const { config, stores, fastRedis } = this.#boot;
-    const redisEvidence = await unlessAborted(this.#election.probeRedisAndElect(), signal);
+    const redisEvidence = await unlessAborted(this.#election.probeRedisAndElect(signal), signal);
     const isRedisUsable = redisEvidence.redisError === undefined;
     const problemListAndLabels = await unlessAborted(
       source.deriveProblemList(

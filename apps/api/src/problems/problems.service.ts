@@ -28,6 +28,8 @@ import { listClustersWithChangedProblems, ReadingChecks } from './confirm-change
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
 import { computeOutageGraceMs, type RedisEvidence } from './notifier-election.ts';
 import { DerivedEventsService } from '../events/derived-events.service.ts';
+import { EventHubService } from '../events/event-hub.service.ts';
+import { CACHE_MS } from '../store-index/run-history.service.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
 import { computeRoundIntervalMs, ProblemMonitor } from './problem-monitor.ts';
 
@@ -47,6 +49,7 @@ export class ProblemsService extends BackgroundService {
   @Inject(Queues) private readonly queues!: Queues;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(DerivedEventsService) private readonly derivedEvents!: DerivedEventsService;
+  @Inject(EventHubService) private readonly eventHub!: EventHubService;
   @Inject(InventoryService) private readonly inventory!: InventoryService;
   @Inject(ReadingsService) private readonly readings!: ReadingsService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
@@ -121,7 +124,16 @@ export class ProblemsService extends BackgroundService {
         store,
         ProblemMonitor.getOrCreate(this.boot).state.current?.list?.problems ?? [],
       );
-    return [monitorLoop, ...followUps];
+    let wakeTimer: NodeJS.Timeout | undefined;
+    const stopListening = this.eventHub.listen(({ event }) => {
+      if (event.type !== 'backup.failed') return;
+      // The delay lets failures share a round, and outlasts the cached results.
+      wakeTimer ??= setTimeout(() => {
+        wakeTimer = undefined;
+        monitorLoop.wake();
+      }, CACHE_MS);
+    });
+    return [stopListening, () => clearTimeout(wakeTimer), monitorLoop, ...followUps];
   }
 
   /** Starts a loop that works only when it is woken. */

@@ -4,7 +4,7 @@ import { LRUCache } from 'lru-cache';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 
 /** Results are cached briefly, because listing clusters reads the same store's results once per cluster. */
-const CACHE_MS = 5000;
+export const CACHE_MS = 5000;
 
 /** The latest results of prunes, checks, drills, continuous backups and failed backups, which workers record in Redis. */
 @Injectable()
