@@ -176,6 +176,7 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
     });
     expect((await reported()).at(-1)).toEqual({
       cluster: 'prod',
+      clusterLabels: {},
       store: 'main',
       snapshot,
       requestedBy: 'reader',

@@ -174,6 +174,7 @@ await describeWith(tools, 'snapshots in cold storage', ([redisProgram, , motoPro
         'thaw.completed',
         {
           cluster: 'prod',
+          clusterLabels: {},
           store: 'main',
           snapshot: id,
           requestedAt: body.job!.requestedAt,
