@@ -1,7 +1,7 @@
 import { Module } from '@nestjs/common';
 import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
 import { CopiesModule } from '../copies/copies.module.ts';
-import { EventsModule } from '../events/events.module.ts';
+import { EventHubModule } from '../event-hub/event-hub.module.ts';
 import { InventoryModule } from '../inventory/inventory.module.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { ClusterEvidenceService } from './cluster-evidence.service.ts';
@@ -13,7 +13,14 @@ import { DerivedEventsService } from '../events/derived-events.service.ts';
 
 /** The list of open problems, and the notifications and heartbeats that follow from it. */
 @Module({
-  imports: [ClusterAccessModule, EventsModule, InventoryModule, OrdersModule, CopiesModule, StoreIndexModule],
+  imports: [
+    ClusterAccessModule,
+    EventHubModule,
+    InventoryModule,
+    OrdersModule,
+    CopiesModule,
+    StoreIndexModule,
+  ],
   controllers: [ProblemsController],
   providers: [DerivedEventsService, ClusterEvidenceService, InstallationEvidenceService, ProblemsService],
   exports: [ClusterEvidenceService, ProblemsService],

@@ -28,7 +28,7 @@ import { listClustersWithChangedProblems, ReadingChecks } from './confirm-change
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
 import { computeOutageGraceMs, type RedisEvidence } from './notifier-election.ts';
 import { DerivedEventsService } from '../events/derived-events.service.ts';
-import { EventHubService } from '../events/event-hub.service.ts';
+import { EventHubService } from '../event-hub/event-hub.service.ts';
 import { CACHE_MS } from '../store-index/run-history.service.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
 import { computeRoundIntervalMs, ProblemMonitor } from './problem-monitor.ts';
