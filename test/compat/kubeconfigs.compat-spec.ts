@@ -321,4 +321,25 @@ await describeWith(tools, 'a kubeconfig', ([apiserver, { programs }]) => {
         });
     },
   );
+
+  it("carries the controller's watches too", async () => {
+    const controller = new KubeClient(findKubeconfig(kube.kubeconfig), [], {});
+    const collection = '/api/v1/namespaces/default/configmaps';
+    const { metadata } = await kube.client.list(collection);
+    const [event, end] = [Promise.withResolvers<unknown>(), Promise.withResolvers<unknown>()];
+    const watch = await controller.watch(
+      collection,
+      { resourceVersion: metadata.resourceVersion },
+      (type, object: unknown) => event.resolve({ type, object }),
+      end.resolve,
+    );
+    await controller.create(collection, { metadata: { name: 'watched' } });
+    expect(await Promise.race([event.promise, end.promise])).toMatchObject({
+      type: 'ADDED',
+      object: { metadata: { name: 'watched' } },
+    });
+    watch.abort();
+    expect(await end.promise).toMatchObject({ name: 'AbortError' });
+    await controller.close();
+  });
 });
