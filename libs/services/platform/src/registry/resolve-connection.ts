@@ -23,7 +23,7 @@ type ConnectionFields = Pick<
   | 'storedSecrets'
 >;
 
-/** A changed key needs about 1 kB of memory, and the services' processes are shared by many clusters. */
+/** A changed key needs 1 to 2 kB of memory, and the services' processes are shared by many clusters. */
 const REVISION_LIMIT = { keys: 50_000, bytes: 32_000_000 };
 
 interface ConnectionOptions {
