@@ -34,6 +34,8 @@ async function addCluster(name: string, settings: object = {}): Promise<void> {
     onlyEndpoints: true,
     labels: { environment: 'production' },
     schedule: { cron: '0 0 * * *' },
+    // A cluster that has missed one night stays within its RPO.
+    objectiveSeconds: (3 * DAY_MS) / 1000,
     ...settings,
   });
   clusters.add(name);

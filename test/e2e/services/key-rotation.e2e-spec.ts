@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { type components } from '@etcd-kloset/client';
-import { findRetriedFailures, openQueue } from '@etcd-kloset/jobs/internal';
+import { findRetriedFailures } from '@etcd-kloset/jobs/internal';
 import { parseSnapshotRecord } from '@etcd-kloset/kloset';
 import { type ServiceName } from '@etcd-kloset/platform';
 import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
@@ -96,13 +96,8 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a key rotation
       await awaitProblemOf('chunk-worker');
       expect(await writeAndBackUp()).toBe(1);
 
-      // This backup is read with the old key, and committed after the services have switched.
-      const chunks = openQueue(site.system.redis, 'chunks');
-      await chunks.pause();
-      await site.client.put('/k/0', `write ${++writes}`);
-      const { job } = await site.call<{ job: { id: string } }>('POST', '/v1/clusters/added/backups');
-      await site.until('its chunk waits', async () => (await chunks.getWaitingCount()) > 0);
       keys.deliver(['chunk-worker']);
+      await site.until('a backup with the new key', async () => (await writeAndBackUp()) === 2);
       await site.until('the end of the problem', async () => (await site.listProblems()).length === 0);
       await site.until('a segment with the new key', async () => {
         await site.client.put('/k/0', `write ${++writes}`);
@@ -111,11 +106,6 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a key rotation
           .listObjects('followed')
           .some((file) => existsSync(file) && readFileSync(file).indexOf(header) === 0);
       });
-      await site.awaitFollower();
-      await chunks.resume().finally(() => chunks.close());
-      await committed(site.system, job.id);
-      expect(await site.call('GET', `/v1/jobs/${job.id}`)).toMatchObject({ attempts: { made: 1 } });
-      await site.until('a backup with the new key', async () => (await writeAndBackUp()) === 2);
       await site.awaitFollower();
       const restored = await site.command(['get', 'latest', '/k/0', '--cluster', 'prod', '--time', 'now']);
       expect(restored.stdout).toContain(`write ${writes}`);

@@ -141,9 +141,11 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'retention by t
     await site.command(['keys', 'writer', '--output', findFile('new.key')]);
     renameSync(findFile('new.key'), site.store.writerKeyFile);
     await site.until('both problems', async () => (await findProblems(/^key\./)).length > 1);
-    expect(await findProblems(/^key\./)).toMatchObject([
-      { code: 'key.expiring', store: 'main', clusters: ['edge'] },
+    expect(
+      (await findProblems(/^key\./)).toSorted((a, b) => a.clusters.length - b.clusters.length),
+    ).toMatchObject([
       { code: 'key.expiring', cause: expect.stringContaining('store-keeper') as string },
+      { code: 'key.expiring', store: 'main', clusters: ['edge'] },
     ]);
 
     const job = await queueThroughApi('edge');
