@@ -57,9 +57,9 @@ async function reconnect(name: string): Promise<void> {
 }
 
 /** What happens before each night's backups, and the messages that follow from it. */
-const DAYS: readonly { readonly work: () => Promise<unknown>; readonly messages: readonly string[] }[] = [
+const DAYS: readonly { readonly work: () => Promise<void> | void; readonly messages: readonly string[] }[] = [
   // Version 0.5.0 reports a failure, and the next version its end.
-  { work: () => Promise.resolve(disconnect('north')), messages: [FAILED] },
+  { work: () => disconnect('north'), messages: [FAILED] },
   {
     async work() {
       await keys.run(['api', 'chunk-worker']);

@@ -30,8 +30,14 @@ describe('the two slots of a worker', () => {
       reading.delete(name);
     });
     return {
-      answer: (databaseBytes) => nextTurn(size.resolve(databaseBytes)),
-      finish: () => nextTurn(end.resolve(undefined)),
+      answer: (databaseBytes) => {
+        size.resolve(databaseBytes);
+        return nextTurn();
+      },
+      finish: () => {
+        end.resolve(undefined);
+        return nextTurn();
+      },
       error: run.catch((error: unknown) => error),
     };
   }

@@ -121,7 +121,7 @@ export {
   startBackgroundLoop,
   type Rounds,
   runWithCancellationCheck,
-} from './workers/background-loop.ts';
+} from './service/background-loop.ts';
 export {
   isStoreOutage,
   recordOutageAndGetDeadline,

@@ -6,8 +6,8 @@ import { type OpsServer, startOpsServer } from '../health/ops-server.ts';
 import { createNestLogger } from '../logs/logger.ts';
 import { type Boot, waitForAbort } from './boot.ts';
 import { requireSameKeysForReplication, requireUsableRedis } from './startup-requirements.ts';
-import { shareKeyEpochs } from '../stores/share-key-epochs.ts';
-import { type Background } from '../workers/background-loop.ts';
+import { shareKeyEpochs } from './share-key-epochs.ts';
+import { type Background } from './background-loop.ts';
 
 /** Creates a service's Nest module for a process. */
 export type ModuleFactory = (boot: Boot) => DynamicModule;

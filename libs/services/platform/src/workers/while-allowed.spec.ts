@@ -1,4 +1,4 @@
-import { runWithCancellationCheck } from './background-loop.ts';
+import { runWithCancellationCheck } from '../service/background-loop.ts';
 
 const never = new AbortController().signal;
 

@@ -1,9 +1,9 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import { exchangeHeldKeys, type HeldKey, KEY_REPORT_INTERVAL_MS } from '@etcd-kloset/jobs/internal';
 import { unlessAborted, withTimeoutOr } from '@etcd-kloset/timing';
-import { type Boot, type ServiceName } from '../service/boot.ts';
-import { type Background, startBackgroundLoop } from '../workers/background-loop.ts';
-import { type StoreNeed } from './store-pool.ts';
+import { type Boot, type ServiceName } from './boot.ts';
+import { type Background, startBackgroundLoop } from './background-loop.ts';
+import { type StoreNeed } from '../stores/store-pool.ts';
 
 /** What each service needs a writer or maintenance key for. The drill worker's owner key opens every epoch. */
 const KEY_PURPOSES: Readonly<Record<ServiceName, readonly StoreNeed[]>> = {
