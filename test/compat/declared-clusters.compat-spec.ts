@@ -319,7 +319,8 @@ await describeWith(
     it('takes a cluster over from the controller of 0.4.0 without failing a backup', async () => {
       const [resource, cluster] = [`${resourcePath('backuptargets', 'legacy')}/old`, 'hq.legacy.old'];
       const { controller } = parse(await readFile(at('controller.yaml'), 'utf8')) as { controller: object };
-      const rules = [{ namespaces: ['legacy'], stores: ['main'] }];
+      const allowedEndpoints = tenant.endpoints.map((url) => new URL(url).host);
+      const rules = [{ namespaces: ['legacy'], stores: ['main'], allowedEndpoints }];
       await writeFile(at('old.yaml'), stringify({ controller: { ...controller, rules } }));
       controllers.push(
         await ServiceProcess.start('controller', { configFile: at('old.yaml'), release: oldRelease }),
