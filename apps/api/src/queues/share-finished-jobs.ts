@@ -4,7 +4,7 @@ import { type Background, type Boot, startBackgroundLoop } from '@etcd-kloset/pl
 import { unlessAborted } from '@etcd-kloset/timing';
 
 const GROUP = 'api';
-/** A new group begins this long ago, which allows for the clock of Redis. */
+/** A new group begins this long ago, so that it overlaps with the caller's search for missed jobs. */
 const OVERLAP_MS = 60_000;
 /** It must be shorter than the connection's socket timeout. */
 const BLOCK_MS = 5000;
@@ -22,8 +22,9 @@ export function shareFinishedJobs(
   const client = redis.duplicateForBlocking();
   const stream = queue.toKey('events');
   const readForever = async (signal: AbortSignal): Promise<void> => {
+    const [redisSeconds] = await client.time();
     await client
-      .xgroup('CREATE', stream, GROUP, `${Date.now() - OVERLAP_MS}-0`, 'MKSTREAM')
+      .xgroup('CREATE', stream, GROUP, `${Number(redisSeconds) * 1000 - OVERLAP_MS}-0`, 'MKSTREAM')
       .catch((error: unknown) => {
         if (!(error instanceof Error) || !error.message.startsWith('BUSYGROUP')) throw error;
       });
