@@ -91,6 +91,13 @@ await describeWith(requireRedis(), 'a backup request that waits', (program) => {
     expect((await call(api, 'readJob', 409, request)).body).toMatchObject(expected);
   });
 
+  it.each([0, -1])('refuses to wait for %d seconds, and starts no backup', async (wait) => {
+    const jobIds = await listJobIds('slow');
+    const { body } = await call(api, 'requestBackup', 400, ask('slow', wait));
+    expect(JSON.stringify(body)).toContain('must be at least 1');
+    expect(await listJobIds('slow')).toEqual(jobIds);
+  });
+
   it('times out with the job, and can be repeated without a second backup', async () => {
     const { body, headers } = await call(api, 'requestBackup', 504, ask('slow', 1));
     const [job] = await listJobIds('slow');
@@ -133,7 +140,7 @@ await describeWith(requireRedis(), 'a backup request that waits', (program) => {
   it('does not succeed while the store cannot confirm the snapshot', async () => {
     const snapshot = await storing()('unread');
     startWorker(() => Promise.resolve(snapshot));
-    const { job } = (await call(api, 'requestBackup', 202, ask('unread', 0))).body;
+    const { job } = (await call(api, 'requestBackup', 202, { ...ask('unread'), query: {} })).body;
     await until(
       () => call(api, 'readJob', 200, { params: { job: job.id } }),
       ({ body }) => body.state === 'committed',

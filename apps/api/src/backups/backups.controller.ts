@@ -35,7 +35,7 @@ export class BackupsController {
       response.set('Location', `/v1/jobs/${accepted.job.id}`);
       return accepted;
     };
-    if (query.wait === 0) return acceptedResponse(await queueBackup());
+    if (query.wait === undefined) return acceptedResponse(await queueBackup());
     return this.waits.withWait(query.wait, createCloseSignal(response), async (wait) => {
       const { job, joined } = await this.waits.untilAccepted(wait, queueBackup);
       return okResponse({ job: await this.waits.untilReliable(caller, job.id, wait), joined });
@@ -64,7 +64,7 @@ export class BackupsController {
     @Caller() caller: Principal,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<JobView>> {
-    if (query.wait === 0) return okResponse(await this.backups.read(caller, params.job));
+    if (query.wait === undefined) return okResponse(await this.backups.read(caller, params.job));
     return this.waits.withWait(query.wait, createCloseSignal(response), async (wait) =>
       okResponse(await this.waits.untilReliable(caller, params.job, wait)),
     );

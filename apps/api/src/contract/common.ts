@@ -59,17 +59,28 @@ export const failure = z
  * document.
  */
 
-/** A whole number. */
-export function integerQuerySchema(min: number, max: number, fallback: number) {
+function boundedIntegerSchema(min: number, max: number) {
   return z
     .string()
-    .regex(/^[0-9]{1,9}$/, 'is not an integer')
+    .regex(/^-?[0-9]{1,9}$/, 'is not an integer')
     .transform(Number)
-    .pipe(z.number().min(min, `must be at least ${min}`).max(max, `must be at most ${max}`))
+    .pipe(z.number().min(min, `must be at least ${min}`).max(max, `must be at most ${max}`));
+}
+
+/** A whole number. */
+export function integerQuerySchema(min: number, max: number, fallback: number) {
+  return boundedIntegerSchema(min, max)
     .default(fallback)
     .meta({
       override: { type: 'integer', minimum: min, maximum: max, default: fallback, pattern: undefined },
     });
+}
+
+/** A whole number without a default. */
+export function optionalIntegerQuerySchema(min: number, max: number) {
+  return boundedIntegerSchema(min, max)
+    .optional()
+    .meta({ override: { type: 'integer', minimum: min, maximum: max, pattern: undefined } });
 }
 
 /** An optional integer of up to 15 digits, which JavaScript represents exactly. */

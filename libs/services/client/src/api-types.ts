@@ -9122,7 +9122,7 @@ export interface operations {
   requestBackup: {
     parameters: {
       query?: {
-        /** @description Waits up to this many seconds for the result. The status is then 200 only if the store confirms a verified snapshot that follows no data loss. With 0, the request does not wait. */
+        /** @description Waits up to this many seconds for the result. The status is then 200 only if the store confirms a verified snapshot that follows no data loss. */
         wait?: number;
       };
       header?: {
@@ -11173,7 +11173,7 @@ export interface operations {
   readJob: {
     parameters: {
       query?: {
-        /** @description Waits up to this many seconds for the result. The status is then 200 only if the store confirms a verified snapshot that follows no data loss. With 0, the request does not wait. */
+        /** @description Waits up to this many seconds for the result. The status is then 200 only if the store confirms a verified snapshot that follows no data loss. */
         wait?: number;
       };
       header?: never;

@@ -104,8 +104,6 @@ async function listExistingValues(
     'path letter': await listFieldValues('webhooks/dead-letters', 'id', 'admin'),
     'path store': ['main'],
     'query store': ['main'],
-    // A generated request must not wait for a backup, which may never finish.
-    'query wait': [0],
     'path cluster': [...CLUSTERS, ...clusters],
     'query cluster': clusters,
     // Start from the first event, so that the stream responds immediately.
@@ -116,9 +114,9 @@ async function listExistingValues(
 
 /**
  * Parameters whose values the API generates. They are omitted, because random values would fail most
- * requests.
+ * requests. So is `wait`, because a backup may never finish.
  */
-const OMITTED_PARAMETERS = ['query cursor', 'header if-match', 'header if-none-match'];
+const OMITTED_PARAMETERS = ['query wait', 'query cursor', 'header if-match', 'header if-none-match'];
 
 function restrictParameters(parameters: Parameter[], values: Values): void {
   for (const parameter of [...parameters]) {

@@ -6,7 +6,7 @@ import {
   count,
   failure,
   clusterParams,
-  integerQuerySchema,
+  optionalIntegerQuerySchema,
   jobId,
   labels,
   location,
@@ -105,9 +105,10 @@ const state = repeatableQuerySchema(z.enum(JOB_STATES), JOB_STATES.length)
   .meta({ description: 'Only in this state; may be given several times.' });
 
 const waitQuery = z.strictObject({
-  wait: integerQuerySchema(0, 3600, 0).meta({
+  // Zero is refused, because a caller that waits would take the status 202 for a verified backup.
+  wait: optionalIntegerQuerySchema(1, 3600).meta({
     description:
-      'Waits up to this many seconds for the result. The status is then 200 only if the store confirms a verified snapshot that follows no data loss. With 0, the request does not wait.',
+      'Waits up to this many seconds for the result. The status is then 200 only if the store confirms a verified snapshot that follows no data loss.',
   }),
 });
 
