@@ -33,10 +33,19 @@ export function createFolderManager(
   canFlushFolders: boolean,
 ): Folders {
   const creationByFolder = new Map<string, Promise<void>>();
-  const knownExistingFolders = new Set<string>([root]);
+  // The folders are grouped by parent, so that a listing does not search those of all other clusters.
+  const knownFoldersByParent = new Map<string, Set<string>>();
   const flushFolder = createCoalescingFolderFlush(async (folder) => {
     if (canFlushFolders) await disk.syncFolder(folder);
   });
+
+  function markAsExisting(folder: string): void {
+    const parentFolder = path.dirname(folder);
+    knownFoldersByParent.set(
+      parentFolder,
+      (knownFoldersByParent.get(parentFolder) ?? new Set<string>()).add(folder),
+    );
+  }
 
   /**
    * Creates a folder and flushes its parent, once per opened storage. The parent is flushed even if the
@@ -57,7 +66,7 @@ export function createFolderManager(
       if (!(await exists(folder))) throw fileInTheWayError(path.relative(root, folder));
     }
     await flushFolder(parentFolder);
-    knownExistingFolders.add(folder);
+    markAsExisting(folder);
   }
 
   function ensureFolder(folder: string): Promise<void> {
@@ -71,14 +80,14 @@ export function createFolderManager(
   }
 
   async function exists(folder: string): Promise<boolean> {
-    if (knownExistingFolders.has(folder)) return true;
+    if (folder === root || knownFoldersByParent.get(path.dirname(folder))?.has(folder) === true) return true;
     // On a remote disk, check all levels concurrently. The result is ignored if a parent turns out to be a
     // link.
     const earlyIsFolderPromise = disk.isRemote === true ? isFolder(folder) : undefined;
     earlyIsFolderPromise?.catch(() => undefined);
     if (!(await exists(path.dirname(folder)))) return false;
     if (!(await (earlyIsFolderPromise ?? isFolder(folder)))) return false;
-    knownExistingFolders.add(folder);
+    markAsExisting(folder);
     return true;
   }
 
@@ -96,7 +105,7 @@ export function createFolderManager(
   function evictWithParents(folder: string): void {
     for (let currentFolder = folder; currentFolder !== root; currentFolder = path.dirname(currentFolder)) {
       creationByFolder.delete(currentFolder);
-      knownExistingFolders.delete(currentFolder);
+      knownFoldersByParent.get(path.dirname(currentFolder))?.delete(currentFolder);
     }
   }
 
@@ -104,10 +113,9 @@ export function createFolderManager(
     ensure: ensureFolder,
     sync: flushFolder,
     exists,
-    markAsExisting: (folder) => void knownExistingFolders.add(folder),
+    markAsExisting,
     evictWithParents,
-    listCachedSubfolders: (folder) =>
-      [...knownExistingFolders].filter((each) => each !== root && path.dirname(each) === folder),
+    listCachedSubfolders: (folder) => [...(knownFoldersByParent.get(folder) ?? [])],
   };
 }
 
