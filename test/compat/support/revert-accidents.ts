@@ -1,4 +1,5 @@
 /* More rows for the table of incidents: accidents in which one action has many parts, or the backup lags behind. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import path from 'node:path';
 import { type provideTool, run, ServerProcess } from '@etcd-kloset/testing';
 import { type Incident, type Scene } from './revert-incidents.ts';
@@ -90,6 +91,12 @@ const buildCorefile = (Corefile: string): object =>
   buildObject('v1', 'ConfigMap', 'coredns', { data: { Corefile } });
 const nothing = (): Promise<void> => Promise.resolve();
 
+/** An alert counts by the minute, so deletions that must share an alert begin in the first half of one. */
+function waitForRoomInMinute(): Promise<void> {
+  const elapsedMs = Date.now() % 60_000;
+  return sleep(elapsedMs < 30_000 ? 0 : 60_000 - elapsedMs);
+}
+
 const ACCIDENTS: readonly Incident[] = [
   {
     title: 'a forced replacement with a new selector, variable, address and subject',
@@ -158,6 +165,28 @@ const ACCIDENTS: readonly Incident[] = [
     mistake: ({ kubectl }) => kubectl('delete namespace pruned pruned-too'),
     repair: ({ revert }) => revert(0),
     deployAgain: ({ kubectl }) => kubectl('apply', ...buildConfigMaps(2)),
+  },
+  {
+    title: 'a deleted namespace, and a deletion in another one that the same alert counts',
+    namespace: 'counted',
+    found: { alert: /The namespace counted was deleted.* The namespace counted-too lost objects/ },
+    async deploy({ bed, kubectl }) {
+      await kubectl('apply', ...buildConfigMaps(1));
+      await (
+        await bed.createNamespace('counted-too')
+      )('apply', ...buildConfigMaps(1));
+    },
+    async mistake({ bed, kubectl }) {
+      await waitForRoomInMinute();
+      await bed.kubectl('delete configmap page-0 -n counted-too');
+      await kubectl('delete namespace counted');
+    },
+    async repair({ bed, revert }) {
+      expect((await revert(0, '-n', 'counted')).stderr).not.toContain('the incident is closed');
+      expect((await revert(0)).stderr).toContain('namespaces that were not deleted: counted-too.');
+      expect(await bed.listAlerts()).toEqual([]);
+    },
+    deployAgain: nothing,
   },
   {
     title: 'a deletion, just after which a webhook that refuses writes is created and reverted',

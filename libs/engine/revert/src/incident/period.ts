@@ -108,10 +108,7 @@ export function resolveDeletionIncident(
       advice:
         'Check --cluster and --store. Without an argument, `etcd-kloset revert` lists the recent changes.',
     });
-  const includesNamespace = (name: string): boolean =>
-    deletion?.isOnlyNamespaces === true
-      ? deletion.deletedNamespaces!.includes(name)
-      : !isIgnoredNamespace(name, policy.ignoreNamespaces);
+  const includesNamespace = (name: string): boolean => !isIgnoredNamespace(name, policy.ignoreNamespaces);
   return { ...period, deletions: { includesNamespace } };
 }
 

@@ -186,6 +186,20 @@ it('restores nothing in a namespace that is still terminating', async () => {
   });
 });
 
+it('warns if it restores objects beside those of a deleted namespace', async () => {
+  const listWarnings = async (name: string): Promise<readonly string[]> =>
+    (
+      await plan(
+        [toChange('deleted', build('Namespace', name)), toChange('deleted', build('ConfigMap', 'a'))],
+        [],
+      )
+    ).warnings;
+  expect(await listWarnings('gone')).toEqual([
+    expect.stringMatching(/were not deleted: shop\. .* add -n gone$/),
+  ]);
+  expect(await listWarnings('shop')).toEqual([]);
+});
+
 it('announces that a Service gets a new address', async () => {
   const buildService = (name: string, ip: string): JsonObject =>
     build('Service', name, {}, { clusterIPs: [ip] });

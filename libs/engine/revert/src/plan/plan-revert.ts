@@ -88,6 +88,7 @@ export async function planRevert(
   const addressNotices = await listAddressNotices(api, options.recreate.includes('addresses') ? [] : steps);
   const warnings = [
     ...listWarnings(writes),
+    ...listNamespaceWarnings(steps),
     ...volumePlan.volumesRetainedEarlier.map(
       (name) =>
         `an earlier run has set the reclaim policy of the volume ${name} to Retain. Set it back when its claim is restored and bound`,
@@ -144,6 +145,25 @@ function listWarnings(writes: readonly Step[]): string[] {
           `tokens that were issued for ${formatCountWithNoun(accountCount, 'deleted ServiceAccount')} stay invalid. Pods get new ones`,
         ]),
   ];
+}
+
+/** The deletions in other namespaces may be the intended work of another team, and are easy to miss in a long plan. */
+function listNamespaceWarnings(steps: readonly Step[]): string[] {
+  const deletions = steps.filter(({ change }) => change.type === 'deleted');
+  const deletedNamespaces = deletions
+    .filter(({ change }) => isKind(change.before, 'Namespace'))
+    .map(({ change }) => change.place.name!);
+  const otherNamespaces = new Set(
+    deletions
+      .filter(isWrite)
+      .flatMap(({ change }) => change.place.namespace ?? [])
+      .filter((name) => !deletedNamespaces.includes(name)),
+  );
+  return deletedNamespaces.length === 0 || otherNamespaces.size === 0
+    ? []
+    : [
+        `the plan also restores objects in namespaces that were not deleted: ${[...otherNamespaces].sort().join(', ')}. If those deletions were intended, add -n ${deletedNamespaces.join(',')}`,
+      ];
 }
 
 function findGitOpsTool(object: JsonObject | undefined): string | undefined {
