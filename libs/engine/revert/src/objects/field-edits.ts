@@ -127,6 +127,10 @@ function getPart(value: Value, part: PathPart): Value {
     : undefined;
 }
 
+export function getFieldValue(object: JsonObject | undefined, { path }: Pick<FieldEdit, 'path'>): Value {
+  return path.reduce<Value>(getPart, object);
+}
+
 export function applyFieldEdits(live: JsonObject, edits: readonly FieldEdit[]): JsonObject {
   const edited = edits.reduce(
     (object, { path, oldValue }) => withValueAt(object, path, oldValue) as JsonObject,

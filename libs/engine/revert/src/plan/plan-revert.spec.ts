@@ -3,6 +3,7 @@ import { type KubeApi } from '../cluster/kube-api.ts';
 import { type ObjectChange } from '../incident/object-changes.ts';
 import { getMetadata, withFields } from '../objects/object-fields.ts';
 import { KubeStatusError } from '../revert-error.ts';
+import { compareStep } from './compare-step.ts';
 import { describeStep, planRevert, type RevertPlan } from './plan-revert.ts';
 import { buildObjectPath } from './plan-step.ts';
 
@@ -218,14 +219,18 @@ it('announces that a Service gets a new address', async () => {
 });
 
 describe('the description of a changed field', () => {
-  async function describeChange(oldSpec: JsonObject, spec: JsonObject): Promise<string[]> {
+  function planChange(oldSpec: JsonObject, spec: JsonObject): Promise<RevertPlan> {
     const after = build('Pod', 'a', {}, spec);
     const change = {
       ...toChange('deleted', build('Pod', 'a', {}, oldSpec)),
       type: 'changed' as const,
       after,
     };
-    const result = await plan([change], [after]);
+    return plan([change], [after]);
+  }
+
+  async function describeChange(oldSpec: JsonObject, spec: JsonObject): Promise<string[]> {
+    const result = await planChange(oldSpec, spec);
     return describeStep(result.steps[0]!, result);
   }
 
@@ -233,6 +238,35 @@ describe('the description of a changed field', () => {
     const [start, end] = ['a'.repeat(100), 'z'.repeat(100)];
     expect(await describeChange({ text: `${start}old${end}` }, { text: `${start}new${end}` })).toEqual([
       expect.stringMatching(/^spec\.text: …a+newz+… -> …a+oldz+…$/),
+    ]);
+  });
+
+  it.each<[string, (value: string) => JsonObject]>([
+    ['a list of names and values', (value) => ({ settings: [{ name: 'A', value }] })],
+    ['a map of variables', (value) => ({ worker: { extraEnvVars: { A: value } } })],
+    ['a list of assignments', (value) => ({ environment: [`A=${value}`] })],
+    ['a Secret in a list', (a) => ({ manifests: [{ apiVersion: 'v1', kind: 'Secret', stringData: { a } }] })],
+    ['a Secret in a field', (a) => ({ template: { kind: 'Secret', data: { a } } })],
+    ['a copy of the object', (value) => ({ annotations: { 'kapp.k14s.io/original': value } })],
+  ])('has no values from %s, and neither has the diff', async (_, buildSpec) => {
+    const [old, changed] = [buildSpec('secret-one'), buildSpec('secret-two')];
+    for (const [oldSpec, spec] of [
+      [old, changed],
+      [old, {}],
+      [{}, changed],
+    ] as const) {
+      const result = await planChange({ ...oldSpec, size: 1 }, { ...spec, size: 2 });
+      const [lines, diff] = [describeStep(result.steps[0]!, result), compareStep(result.steps[0]!)];
+      expect(lines).toHaveLength(2);
+      expect(lines).toContain('spec.size: 2 -> 1');
+      expect(diff[0]!['spec']).not.toEqual({ ...(diff[1]!['spec'] as JsonObject), size: 2 });
+      expect(JSON.stringify([lines, diff])).not.toContain('secret-');
+    }
+  });
+
+  it('has the values of a label that is named env', async () => {
+    expect(await describeChange({ labels: { env: 'prod' } }, { labels: { env: 'test' } })).toEqual([
+      'spec.labels.env: "test" -> "prod"',
     ]);
   });
 

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { formatCountWithNoun } from '@etcd-kloset/errors';
 import {
   getStringAtPath,
@@ -6,13 +7,13 @@ import {
   LAST_APPLIED,
   rankForApply,
   toJson,
-  typeHasSecretFields,
 } from '@etcd-kloset/kubernetes';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { findObject, type KubeApi, REQUESTS_AT_ONCE } from '../cluster/kube-api.ts';
 import { type IncidentChanges, listRequiredObjects, type ObjectChange } from '../incident/object-changes.ts';
-import { type FieldEdit, formatFieldPath } from '../objects/field-edits.ts';
+import { applyFieldEdits, type FieldEdit, formatFieldPath, getFieldValue } from '../objects/field-edits.ts';
 import { hasManager } from '../objects/field-managers.ts';
+import { hideSecrets } from '../objects/hide-secrets.ts';
 import {
   formatContainerId,
   formatObjectName,
@@ -191,7 +192,7 @@ const CONTEXT_LENGTH = 20;
 
 /** Returns short lines about what a step writes. They never contain a secret value. */
 export function describeStep(
-  { change, action, edits, restoresOwners, mayRecreate }: Step,
+  { change, live, action, edits, restoresOwners, mayRecreate }: Step,
   plan: RevertPlan,
 ): string[] {
   const object = (change.before ?? change.after)!;
@@ -212,12 +213,9 @@ export function describeStep(
         : `its volume ${getVolumeName(object)} was deleted; --recreate volumes gives it an empty one`,
     ];
   }
-  const isSecret = typeHasSecretFields({
-    apiVersion: getStringAtPath(object, 'apiVersion'),
-    kind: getStringAtPath(object, 'kind'),
-  });
+  const secretEdits = findSecretEdits(live ?? object, edits);
   const describeEdit = (edit: FieldEdit): string =>
-    formatFieldPath(edit) + (isSecret || hasEnvironment(edit) ? '' : `: ${formatValues(edit)}`);
+    formatFieldPath(edit) + (secretEdits.has(edit) ? '' : `: ${formatValues(edit)}`);
   return [
     ...(action === 'update' && mayRecreate ? ['deleted and created again if a field is immutable'] : []),
     ...edits.filter(({ path }) => path.at(-1) !== LAST_APPLIED).map(describeEdit),
@@ -225,12 +223,19 @@ export function describeStep(
   ];
 }
 
-/** The environment variables of containers often hold passwords. */
-function hasEnvironment({ path, liveValue, oldValue }: FieldEdit): boolean {
-  const values = [liveValue ?? null, oldValue ?? null];
-  // A label may have the name `env` too.
-  const isInEnvironment = path.slice(0, values.some(Array.isArray) ? undefined : -1).includes('env');
-  return isInEnvironment || toJson(values).includes('"env":[');
+/** Only the object around a value shows whether it is secret, so both values of each edit are judged in their place. */
+function findSecretEdits(live: JsonObject, edits: readonly FieldEdit[]): Set<FieldEdit> {
+  const liveValues = edits.map((edit) => ({ ...edit, oldValue: edit.liveValue }));
+  const sides = [liveValues, edits].map((values) => applyFieldEdits(live, values));
+  const hiddenSides = hideSecrets(sides);
+  return new Set(
+    edits.filter((edit) =>
+      sides.some(
+        (side, index) =>
+          !isDeepStrictEqual(getFieldValue(side, edit), getFieldValue(hiddenSides[index], edit)),
+      ),
+    ),
+  );
 }
 
 /** Shortens long values to the part in which they begin to differ. */

@@ -1,0 +1,43 @@
+/* Hides the values that often are passwords. The plan's table and its diff share this rule, which docs/revert.md states. */
+import {
+  isObject,
+  type Json,
+  type JsonObject,
+  LAST_APPLIED,
+  maskSecrets,
+  toJson,
+} from '@etcd-kloset/kubernetes';
+
+/** Such as `env`, `extraEnv`, `extraEnvVars` and `environment`. */
+const ENVIRONMENT_FIELD = /(?:^env|[-_]env|Env)(?:s|[-_]?[Vv]ar(?:iable)?s?|ironment(?:Variables)?)?$/;
+/** These annotations hold a copy of the whole object as text. */
+const COPY_ANNOTATIONS = [LAST_APPLIED, 'kapp.k14s.io/original'];
+
+/**
+ * Returns the objects without their secret values, at any depth. Equal values get equal replacements, so that a diff
+ * still shows which of them change.
+ */
+export function hideSecrets(objects: readonly (JsonObject | undefined)[]): (JsonObject | undefined)[] {
+  const numbers = new Map<string, number>();
+  const replace = (value: Json): string => {
+    const text = toJson(value);
+    if (!numbers.has(text)) numbers.set(text, numbers.size + 1);
+    return `hidden value ${numbers.get(text)!}`;
+  };
+  const hide = (json: Json, isEnvironment: boolean): Json => {
+    if (Array.isArray(json)) return (json as readonly Json[]).map((item) => hide(item, isEnvironment));
+    if (!isObject(json)) return isEnvironment ? replace(json) : json;
+    const isNamed = typeof json['name'] === 'string';
+    const hideField = (name: string, value: Json): Json => {
+      if ((isNamed && name === 'value') || COPY_ANNOTATIONS.includes(name)) return replace(value);
+      if (isNamed && (name === 'name' || name === 'valueFrom')) return hide(value, false);
+      // A label may have the name `env` too, but its value is a string.
+      const hasVariables = ENVIRONMENT_FIELD.test(name) && (isObject(value) || Array.isArray(value));
+      return hide(value, isEnvironment || hasVariables);
+    };
+    return Object.fromEntries(
+      Object.entries(maskSecrets(json)).map(([name, value]) => [name, hideField(name, value)]),
+    );
+  };
+  return objects.map((object) => object && (hide(object, false) as JsonObject));
+}
