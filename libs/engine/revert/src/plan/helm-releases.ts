@@ -21,7 +21,8 @@ export async function keepHelmReleasesConsistent(
     recordSteps,
     (step) => `${step.change.place.namespace!}/${findRelease(step)!}`,
   ).values()) {
-    if (!ofRelease.some(isWrite)) continue;
+    const openSteps = ofRelease.filter(({ action, problems }) => action !== 'none' || problems.length > 0);
+    if (openSteps.length === 0) continue;
     const [{ change }] = ofRelease as [Step];
     const release = findRelease(ofRelease[0]!)!;
     const records = await listObjects(
@@ -39,7 +40,9 @@ export async function keepHelmReleasesConsistent(
     const problem = remaining.every((step) => step?.action === 'keep')
       ? `Helm still has the incident's revision of the release ${release}. --delete-created removes it.`
       : `The release ${release} was deployed again after the incident, so Helm's records stay.`;
-    for (const step of ofRelease.filter(isWrite)) replacements.set(step, skipStep(step, problem));
+    // No option removes a record from outside the incident, so the advice of the other steps would not help then.
+    const blockedSteps = remaining.includes(undefined) ? openSteps : openSteps.filter(isWrite);
+    for (const step of blockedSteps) replacements.set(step, skipStep(step, problem));
   }
   return steps.map((step) => replacements.get(step) ?? step);
 }

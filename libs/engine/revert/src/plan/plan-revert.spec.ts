@@ -53,6 +53,7 @@ function plan(
       '/api/v1/namespaces/shop/persistentvolumeclaims',
       { items: live.filter(({ kind }) => kind === 'PersistentVolumeClaim') },
     ],
+    ['/api/v1/namespaces/shop/configmaps', { items: live.filter(({ kind }) => kind === 'ConfigMap') }],
     ['/api/v1/services', { items: live.filter(({ kind }) => kind === 'Service') }],
     ...live.map((object) => [buildObjectPath(toChange('created', object)), object] as const),
   ]);
@@ -199,6 +200,31 @@ it('warns if it restores objects beside those of a deleted namespace', async () 
     expect.stringMatching(/were not deleted: shop\. .* add -n gone$/),
   ]);
   expect(await listWarnings('shop')).toEqual([]);
+});
+
+describe("Helm's records after a later upgrade", () => {
+  const record = (number: number, status: string): JsonObject =>
+    build('ConfigMap', `v${number}`, {
+      resourceVersion: '9',
+      labels: { owner: 'helm', name: 'api', status },
+    });
+  const live = [record(1, 'superseded'), record(2, 'superseded'), record(3, 'deployed')];
+  const created = toChange('created', record(2, 'deployed'));
+  const superseded = {
+    ...toChange('deleted', record(1, 'deployed')),
+    type: 'changed' as const,
+    after: live[0],
+  };
+
+  it.each([{}, { deleteCreated: true }, { deleteCreated: true, overwriteConflicts: true }])(
+    'stay without the advice to give another option: %j',
+    async (options) => {
+      for (const changes of [[superseded, created], [created]])
+        expect((await plan(changes, live, options)).steps).toMatchObject(
+          changes.map(() => ({ action: 'none', problems: [expect.stringContaining("Helm's records stay")] })),
+        );
+    },
+  );
 });
 
 it('announces that a Service gets a new address', async () => {
