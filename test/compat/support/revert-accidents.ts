@@ -189,6 +189,30 @@ const ACCIDENTS: readonly Incident[] = [
     deployAgain: nothing,
   },
   {
+    title: "a deleted namespace, whose alert also counts a revert's deletions",
+    namespace: 'joined',
+    found: { alert: /The namespace joined was deleted.* The namespace joined-too lost objects/ },
+    async deploy({ bed }) {
+      await bed.createNamespace('joined-too');
+      await bed.helmUpgrade('joined-too', [buildDeployment('web', 1)]);
+    },
+    async mistake({ bed, kubectl }) {
+      await bed.helmUpgrade('joined-too', [buildDeployment('web', 666), ...buildConfigMaps(1)]);
+      await bed.waitUntilStored();
+      const words = await bed.findBurstCommand(/joined-too +helm +deployment web changed/i);
+      await waitForRoomInMinute();
+      await kubectl('delete namespace joined --wait=false');
+      expect(await bed.run(...words, '--yes')).toMatchObject({ code: 0 });
+      await kubectl('wait namespace/joined --for delete --timeout 120s');
+    },
+    async repair({ revert }) {
+      expect((await revert(0)).stderr).toMatch(
+        /stay deleted.* secrets joined-too\/sh.helm.release.v1.web.v2/,
+      );
+    },
+    deployAgain: ({ bed }) => bed.helmUpgrade('joined-too', [buildDeployment('web', 2)]),
+  },
+  {
     title: 'a deletion, just after which a webhook that refuses writes is created and reverted',
     namespace: 'refused',
     found: { burst: /refused +- +configmap page-0 deleted$/m },

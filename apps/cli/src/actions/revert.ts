@@ -14,6 +14,7 @@ import {
   buildUndoCommand,
   findClusterPrefixes,
   findScopeNamespace,
+  formatObjectName,
   hasWrites,
   type History,
   type IncidentChanges,
@@ -37,7 +38,7 @@ import { type revertOptions } from '../commands/revert.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
 import { parseDeletionId } from '../options/value-parsers.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
-import { formatTime } from '../output/format.ts';
+import { formatCountWithNoun, formatTime } from '../output/format.ts';
 import { findRevertedAlerts } from '../revert/find-reverted-alerts.ts';
 import { formatBursts } from '../revert/format-bursts.ts';
 import {
@@ -71,6 +72,7 @@ export const revert: Action<typeof revertOptions> = async (invocation) => {
       const catalog = await readRestorePoints(cluster, signal);
       const resolveAlert = async (id: string): Promise<Period> =>
         resolveDeletionIncident(
+          cluster,
           catalog,
           id,
           ((await readPolicy(cluster)).policy ?? DEFAULT_POLICY).massDeletion,
@@ -236,6 +238,28 @@ async function printBursts(history: History, invocation: RevertInvocation): Prom
   return 0;
 }
 
+function listExclusionWarnings({ from, to }: Period, { excluded = [] }: IncidentChanges): string[] {
+  const names = excluded.map(({ place }) => formatObjectName(place)).join(', ');
+  return excluded.length === 0
+    ? []
+    : [
+        `these objects stay deleted, because they were created after the incident began or a revert has deleted them: ${names}. To restore one, give the range ${from}..${to} with --by deletions and --name`,
+      ];
+}
+
+/** An alert counts a revert's deletions too, and only this record keeps its command from restoring them. */
+async function recordDeletions(
+  cluster: Cluster,
+  writes: RevertOutcome['writes'],
+  report: RevertInvocation['report'],
+): Promise<void> {
+  const deletedUids =
+    writes?.changes.flatMap(({ type, uid }) => (type === 'deleted' ? (uid ?? []) : [])) ?? [];
+  if (deletedUids.length === 0) return;
+  const detail = `revert deleted ${formatCountWithNoun(deletedUids.length, 'object')}`;
+  await recordAccess(cluster, { action: 'delete', detail, deletedUids }, report);
+}
+
 async function planAndWrite(
   api: KubeApi,
   cluster: Cluster,
@@ -264,6 +288,8 @@ async function planAndWrite(
       ...(inScope?.beyondPeriod.filter(({ key }) => !plannedKeys.has(key)) ?? []),
     ],
   };
+  const exclusionWarnings = listExclusionWarnings(period, stored);
+  exclusionWarnings.forEach(report.warn);
   if (incidentChanges.changes.length + incidentChanges.unreadable.length === 0)
     throw new RevertError(
       'revert.nothing',
@@ -280,7 +306,7 @@ async function planAndWrite(
     api,
     period,
     incidentChanges,
-    plan,
+    plan: { ...plan, warnings: [...exclusionWarnings, ...plan.warnings] },
     showsDiff: options.diff === true,
     reportsKeptObjects: inScope !== undefined,
     isTerminal: report.isTerminal,
@@ -306,7 +332,7 @@ async function planAndWrite(
       note: report.note,
       signal,
       onStart: (list) => (listWrites = list),
-    });
+    }).finally(() => recordDeletions(cluster, listWrites(), report));
     result = { ...result, outcome, undoCommand: toUndoCommand(outcome.writes) };
   }
   const isComplete = listRemaining(result).length === 0;

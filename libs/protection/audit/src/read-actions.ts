@@ -67,7 +67,7 @@ export async function readActions(
     };
   };
   const results = await Promise.all([
-    read(ACCESS_ENTRY, (body) => body),
+    read(ACCESS_ENTRY, ({ deletedUids: _, ...body }) => body),
     read(OVERRIDE_ENTRY, ({ kind }) => ({ action: 'policy', detail: `departed from the policy: ${kind}` })),
     read(AGREEMENT_ENTRY, () => ({ action: 'policy', detail: 'settled the violations of the policy' })),
     read(CONFIRMATION_ENTRY, ({ incidents, rejected }) => ({

@@ -33,6 +33,7 @@ export {
 export {
   ACCESS_ENTRY,
   type AccessRecord,
+  readUidsDeletedByReverts,
   recordAccess,
   recordKeyChange,
   withAccessRecord,

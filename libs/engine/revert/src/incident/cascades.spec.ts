@@ -58,3 +58,19 @@ it('a period that begins in the middle of the deletion of a namespace names the 
     { key: 'namespaces/a', problem: expect.stringContaining('Revert 1..4 instead') as string },
   ]);
 });
+
+it("an alert names, but does not restore, new objects and a revert's deletions", async () => {
+  const history = buildHistory(
+    ['namespaces/a', 'apps/b/lost', 'apps/b/reverted']
+      .map((key) => put(key))
+      .concat(put('apps/b/owned', ownedBy('apps/b/reverted'))),
+    [
+      ...[remove('apps/b/lost'), put('apps/a/new'), put('apps/b/new'), put('namespaces/a', MARKED)],
+      ...['apps/a/new', 'apps/b/new', 'apps/b/reverted', 'apps/b/owned'].map(remove),
+    ],
+  );
+  const deletions = { includesNamespace: () => true, uidsDeletedByReverts: new Set(['apps/b/reverted']) };
+  const { changes, excluded } = await read({ ...history, period: { ...history.period, deletions } });
+  expect(changes.map(({ key }) => key)).toEqual(['namespaces/a', 'apps/b/lost', 'apps/a/new']);
+  expect(excluded!.map(({ key }) => key)).toEqual(['apps/b/reverted', 'apps/b/owned', 'apps/b/new']);
+});

@@ -9,12 +9,14 @@ import {
 } from '@etcd-kloset/kubernetes';
 import {
   formatContainerId,
+  getMetadata,
   getNamespace,
   isContainer,
   isKind,
   isMarkedForDeletion,
   isTerminating,
   listContainerIds,
+  listOwnerUids,
 } from '../objects/object-fields.ts';
 import { addCascades } from './cascades.ts';
 import { type ChangeType, classifyChange, isRoutineChange } from './classify-change.ts';
@@ -51,6 +53,8 @@ export interface IncidentChanges {
   }[];
   /** The number of objects that are left to their controllers. */
   readonly routineCount: number;
+  /** The deletions that an alert counts, but that its incident does not include. */
+  readonly excluded?: readonly Pick<ObjectChange, 'key' | 'place'>[];
 }
 
 export interface FoundChanges {
@@ -89,6 +93,7 @@ export async function readObjectChanges(history: History, selection: Selection):
   /** The last revision before each deletion began. */
   const deletionStarts = new Map<string, number>();
   const found: FoundChanges = { changes: [], unreadable: [], routine: [] };
+  const excluded: Pick<ObjectChange, 'key' | 'place'>[] = [];
   const listNeeded = (candidate: Candidate): readonly (Version | undefined)[] =>
     authors.length === 0 ? [candidate.before, candidate.after] : listVersionsOfSpan(candidate, period);
   for (const unfiltered of iterateBatches(candidates, listNeeded)) {
@@ -117,6 +122,10 @@ export async function readObjectChanges(history: History, selection: Selection):
       if (type === undefined) continue;
       if (isRoutineChange(type, place, (before ?? after)!.object!)) {
         found.routine.push({ key, place });
+        continue;
+      }
+      if (isExcludedFromAlert(period, { key, place, ...versions }, before?.object)) {
+        excluded.push({ key, place });
         continue;
       }
       found.changes.push({
@@ -155,6 +164,7 @@ export async function readObjectChanges(history: History, selection: Selection):
   const required = new Set(
     [...selected].filter(({ type }) => type === 'deleted').flatMap(listRequiredObjects),
   );
+  const changedKeys = new Set(changes.map(({ key }) => key));
   return {
     changes: changes.filter(
       (change) =>
@@ -162,7 +172,24 @@ export async function readObjectChanges(history: History, selection: Selection):
     ),
     unreadable: unreadable.filter(isSelectedKey),
     routineCount: routine.filter(isSelectedKey).length,
+    // A deleted namespace or definition returns with all its objects, however new they are.
+    excluded: excluded.filter((object) => isSelectedKey(object) && !changedKeys.has(object.key)),
   };
+}
+
+/** An alert restores neither an object that is newer than its start, nor one that a revert has deleted, alone or with its owner. */
+function isExcludedFromAlert(
+  { from, deletions }: Period,
+  ofKey: KeyHistory,
+  object: JsonObject | undefined,
+): boolean {
+  return (
+    deletions !== undefined &&
+    (findVersionAt(ofKey, from)?.value === undefined ||
+      [getMetadata(object, 'uid'), ...listOwnerUids(object)].some((uid) =>
+        deletions.uidsDeletedByReverts.has(uid),
+      ))
+  );
 }
 
 /** Applies the selection of namespaces, kinds and names. @throws UsageError for an unknown kind */

@@ -2,10 +2,12 @@
 import { createWriteTimeLookup, type RestorePointCatalog, type RestorePoints } from '@etcd-kloset/catalog';
 import { formatTime } from '@etcd-kloset/errors';
 import {
+  type Cluster,
   findMassDeletions,
   isIgnoredNamespace,
   MASS_DELETION_HISTORY_MS,
   type MassDeletionPolicy,
+  readUidsDeletedByReverts,
 } from '@etcd-kloset/kloset';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
@@ -27,7 +29,12 @@ export interface Period {
   /** The period may have writes from long before the requested time, because the times of its writes are unknown. */
   readonly startsEarly?: boolean | undefined;
   /** Set for an alert, whose incident has only the deletions of the period. Cluster-wide objects always belong to it. */
-  readonly deletions?: { readonly includesNamespace: (name: string) => boolean } | undefined;
+  readonly deletions?:
+    | {
+        readonly includesNamespace: (name: string) => boolean;
+        readonly uidsDeletedByReverts: ReadonlySet<string>;
+      }
+    | undefined;
   /** The time of the newest stored write, if it follows the period so closely that the incident may have continued. */
   readonly endOfBackup: Date | undefined;
   readonly warnings: readonly string[];
@@ -86,11 +93,12 @@ export function resolvePeriod(catalog: RestorePointCatalog, request: PeriodReque
  * @param id as an alert prints it, such as `deletion/2026-12-31T06:56/52/1#4`
  * @throws RevertError `revert.not-stored`
  */
-export function resolveDeletionIncident(
+export async function resolveDeletionIncident(
+  cluster: Cluster,
   catalog: RestorePointCatalog,
   id: string,
   policy: MassDeletionPolicy,
-): Period {
+): Promise<Period> {
   const timeline = openTimeline(catalog);
   const [, minute, revision] = id.split('/');
   const [sinceMs, from] = [Date.parse(`${minute!}Z`), Number(revision)];
@@ -109,7 +117,8 @@ export function resolveDeletionIncident(
         'Check --cluster and --store. Without an argument, `etcd-kloset revert` lists the recent changes.',
     });
   const includesNamespace = (name: string): boolean => !isIgnoredNamespace(name, policy.ignoreNamespaces);
-  return { ...period, deletions: { includesNamespace } };
+  const uidsDeletedByReverts = await readUidsDeletedByReverts(cluster, period.start);
+  return { ...period, deletions: { includesNamespace, uidsDeletedByReverts } };
 }
 
 function openTimeline(catalog: RestorePointCatalog) {

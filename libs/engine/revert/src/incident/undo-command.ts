@@ -10,7 +10,12 @@ import { DELETIONS } from './writes.ts';
 export interface ChangeRange {
   readonly from: number;
   readonly to: number;
-  readonly changes: readonly { readonly place: ObjectKey; readonly type: ChangeType }[];
+  readonly changes: readonly {
+    readonly place: ObjectKey;
+    readonly type: ChangeType;
+    /** The UID that the object had before the change, if it existed. */
+    readonly uid?: string;
+  }[];
 }
 
 const MAX_NAMES = 3;

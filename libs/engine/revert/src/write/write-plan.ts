@@ -80,6 +80,7 @@ export async function writePlan(
   const listWrites = (): RevertOutcome['writes'] => {
     const changes = Array.from(firstWrites.values(), ({ step: { change, action, live }, object }) => ({
       place: change.place,
+      uid: live && getMetadata(live, 'uid'),
       type:
         action === 'create'
           ? ('created' as const)

@@ -3,7 +3,12 @@ import { describeError } from '@etcd-kloset/errors';
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import * as z from 'zod';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { type JournalEntryType } from '../journal/journal.ts';
+import {
+  JOURNAL_TOLERANCE_MS,
+  type JournalEntryType,
+  listJournal,
+  readJournalEntries,
+} from '../journal/journal.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { selectClusters } from '../snapshots/snapshots.ts';
 import { type Store } from '../store/store.ts';
@@ -15,6 +20,8 @@ const accessSchema = z.object({
   detail: z.string(),
   snapshot: z.string().optional(),
   revision: z.number().optional(),
+  /** The UIDs of the Kubernetes objects that a revert has deleted. */
+  deletedUids: z.array(z.string()).optional(),
 });
 
 export const ACCESS_ENTRY: JournalEntryType<z.infer<typeof accessSchema>> = {
@@ -24,7 +31,7 @@ export const ACCESS_ENTRY: JournalEntryType<z.infer<typeof accessSchema>> = {
 
 export interface AccessRecord extends z.infer<typeof accessSchema> {
   /** Readers also accept other actions, which a later release may add. */
-  action: 'download' | 'read' | 'restore' | 'recover' | 'ticket' | 'task' | 'cluster' | 'keys';
+  action: 'download' | 'read' | 'restore' | 'recover' | 'delete' | 'ticket' | 'task' | 'cluster' | 'keys';
 }
 
 interface AccessRecorder {
@@ -64,6 +71,20 @@ export async function withAccessRecord<Result>(
   } finally {
     await recording;
   }
+}
+
+/**
+ * Returns the UIDs of the objects that reverts have deleted since a time. Only the owner's entries count, because a
+ * stolen writer key must not be able to exclude objects from a restore.
+ *
+ * @throws StorageError
+ */
+export async function readUidsDeletedByReverts(cluster: Cluster, since: Date): Promise<Set<string>> {
+  const journal = await listJournal(cluster, { since: new Date(+since - JOURNAL_TOLERANCE_MS) });
+  const { entries } = await readJournalEntries(cluster, ACCESS_ENTRY, journal);
+  return new Set(
+    entries.flatMap(({ signer, body: { deletedUids = [] } }) => (signer === 'owner' ? deletedUids : [])),
+  );
 }
 
 /** Records a change of keys for the named cluster, or else for all clusters. A failure is only a warning. */
