@@ -7,10 +7,10 @@ const COLUMNS = [{ title: 'TIME' }, { title: 'NAMESPACE' }, { title: 'TOOL' }, {
 /** Each entry is one row of a table, with its command below it. */
 export function formatBursts(bursts: readonly BurstDocument[]): string {
   if (bursts.length === 0) return '';
-  const rows = bursts.map(({ time, namespaces, manager = '-', summary }) => [
+  const rows = bursts.map(({ time, namespaces, managers, summary }) => [
     formatTime(time),
     namespaces.length > 1 ? `${namespaces[0]!} +${namespaces.length - 1}` : (namespaces[0] ?? '-'),
-    manager,
+    managers.join(',') || '-',
     summary,
   ]);
   const [header, ...lines] = formatTable(COLUMNS, rows).split('\n');

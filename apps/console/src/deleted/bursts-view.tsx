@@ -82,12 +82,12 @@ function BurstList({ bursts: { items, total, until } }: { readonly bursts: Burst
           `These are the newest ${formatCount(items.length)} of ${formatCount(total)} changes. `}
         {coverageText} Run a command with the owner key and your kubeconfig. It shows a plan before it writes.
       </Text>
-      {items.toReversed().map(({ time, namespaces, manager, summary, command, objects, changes }, index) => (
+      {items.toReversed().map(({ time, namespaces, managers, summary, command, objects, changes }, index) => (
         <Finding
           key={index}
           tone="none"
           title={escapeInvisibleCharacters(
-            [formatTime(time), namespaces.join(', '), manager].filter(Boolean).join(' · '),
+            [formatTime(time), namespaces.join(', '), managers.join(', ')].filter(Boolean).join(' · '),
           )}
           message={escapeInvisibleCharacters(summary)}
         >

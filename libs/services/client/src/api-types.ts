@@ -1561,6 +1561,8 @@ export interface components {
       from: number;
       /** @description The first field manager. Kubernetes does not record who deleted an object. */
       manager?: string;
+      /** @description All field managers that wrote in the burst. */
+      managers: string[];
       namespaces: string[];
       objects: number;
       /** @description The application, namespace or cluster-wide kind, as `revert --scope` takes it. */

@@ -309,6 +309,7 @@ const burstSchema = z
       .string()
       .optional()
       .meta({ description: 'The first field manager. Kubernetes does not record who deleted an object.' }),
+    managers: z.array(z.string()).meta({ description: 'All field managers that wrote in the burst.' }),
     summary: z.string(),
     command: z.string().meta({ description: 'The command that reverts the burst.' }),
     objects: count,

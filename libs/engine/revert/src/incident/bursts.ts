@@ -48,8 +48,8 @@ export function isHelmRecord({ place }: ScopedWrite): boolean {
   return findRecordedRelease(place) !== undefined;
 }
 
-function isByRevert({ manager }: ScopedWrite): boolean {
-  return manager === UNFINISHED_MANAGER || manager === MANAGER;
+function isByRevert({ managers }: ScopedWrite): boolean {
+  return managers.includes(UNFINISHED_MANAGER) || managers.includes(MANAGER);
 }
 
 function append(burst: OpenBurst, write: ScopedWrite): void {

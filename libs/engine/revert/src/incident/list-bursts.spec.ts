@@ -123,3 +123,11 @@ it('lists the newest bursts, however small, and lets a selector find an older on
     { summary: 'thing x created', namespaces: ['team-0'], manager: 'tool' },
   ]);
 });
+
+it('names and finds each manager that changed an object between two snapshots', async () => {
+  const managedFields = ['one', 'two'].map((manager) => ({ manager, time: '1970-01-01T00:00:01Z' }));
+  const history = buildHistory([existing('apps/a/x')], [write(1, 'apps/a/x', { managedFields })]);
+  expect(
+    (await listBursts({ ...history, gaps: [history.extent] }, {}, { authors: ['two'] })).bursts,
+  ).toMatchObject([{ manager: 'one', managers: ['one', 'two'] }]);
+});

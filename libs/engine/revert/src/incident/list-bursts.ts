@@ -7,7 +7,7 @@ import { type ChangeType } from './classify-change.ts';
 import { type History } from './history.ts';
 import { createKeyFilter, type Selection } from './object-changes.ts';
 import { assignScopes, readWrites, type ScopedWrite } from './scoped-writes.ts';
-import { getAuthor } from './writes.ts';
+import { isByAnyAuthor } from './writes.ts';
 
 const MAX_BURSTS = 50;
 const MAX_CHANGES = 500;
@@ -21,6 +21,8 @@ export interface BurstDocument {
   namespaces: string[];
   /** The first field manager. Kubernetes does not record who deleted an object. */
   manager: string | undefined;
+  /** All field managers, without those whose writes only follow from another write. */
+  managers: string[];
   summary: string;
   command: string;
   objects: number;
@@ -51,7 +53,7 @@ export async function listBursts(
     isSelectedKey(write) &&
     hasLabels({ metadata: { labels: write.labels } }, labels) &&
     (scopes.length === 0 || scopes.includes(write.scope)) &&
-    (authors.length === 0 || authors.some((author) => author.toLowerCase() === getAuthor(write)));
+    (authors.length === 0 || isByAnyAuthor(write, authors));
   const bursts = groupWrites(assignScopes(await readWrites(history), history)).filter(
     (burst) => burst.some(isSelected) && listNetChanges(burst).length > 0,
   );
@@ -99,13 +101,19 @@ function toBurstDocument(burst: Burst, commandOptions: CommandOptions['revert'])
   const areNew =
     gap === undefined && (burst.some(isHelmRecord) || created.every(({ first }) => !first.hasPredecessor));
   const deleteCreated = (created.length > 0 && areNew) || undefined;
+  const allManagers = burst.flatMap(({ managers, isConsequence }) => (isConsequence ? [] : managers));
+  const managers = Array.from(
+    Map.groupBy(allManagers, (name) => name.toLowerCase()).values(),
+    ([name]) => name!,
+  );
   return {
     time: new Date(atMs).toISOString(),
     from,
     to,
     scope,
     namespaces: [...new Set(burst.flatMap(({ place }) => getNamespace(place) ?? []))].sort(),
-    manager: burst.find(({ manager, isConsequence }) => manager !== undefined && !isConsequence)?.manager,
+    manager: managers[0],
+    managers,
     summary: `${main.kind.toLowerCase() || formatResource(main.place)} ${main.place.name!} ${type}${changes.length === 1 ? '' : `, and ${formatCount(changes.length - 1)} more`}`,
     command: suggestCommand('revert', [`${from}..${to}`], { scope, deleteCreated, ...commandOptions }),
     objects: changes.length,

@@ -17,7 +17,7 @@ import { type RevisionSpan } from './spans.ts';
 import { listVersionsOfSpan, listWrites, type Write } from './writes.ts';
 
 /** A write without the versions of its object, so that all writes of a period fit in memory. */
-export interface ObservedWrite extends Pick<Write, 'type' | 'fields' | 'manager'> {
+export interface ObservedWrite extends Pick<Write, 'type' | 'fields' | 'managers'> {
   readonly key: string;
   readonly place: ObjectKey;
   readonly revision: number;
@@ -84,7 +84,7 @@ async function skipRoutineKeys(keys: readonly KeyHistory[]): Promise<KeyHistory[
 
 export function observeWrite(
   { key, place }: Pick<KeyHistory, 'key' | 'place'>,
-  { type, fields, manager }: Pick<Write, 'type' | 'fields' | 'manager'>,
+  { type, fields, managers }: Pick<Write, 'type' | 'fields' | 'managers'>,
   revision: number,
   previous: JsonObject | undefined,
   next: JsonObject | undefined,
@@ -97,7 +97,7 @@ export function observeWrite(
     revision,
     type,
     fields,
-    manager,
+    managers,
     kind: getStringAtPath(object, 'kind'),
     labels: getFields(object, 'metadata', 'labels'),
     uid: getMetadata(object, 'uid'),

@@ -79,6 +79,19 @@ it("another manager's write between two selected ones is not part of the inciden
   ]);
 });
 
+it('the combined writes of two managers are reverted only if both are selected', async () => {
+  const managedFields = ['one', 'two'].map((manager) => ({ manager, time: '1970-01-01T00:00:01Z' }));
+  const history = buildTimedHistory(
+    [{ second: 0, object: 'apps/a', spec: { x: 1, y: 1 } }],
+    [{ second: 1, object: 'apps/a', spec: { x: 2, y: 2 }, metadata: { managedFields } }],
+  );
+  for (const author of ['one', 'two'])
+    expect(await select(history, author)).toEqual([['apps/a', 'unreadable']]);
+  expect(await select(history, 'one', 'two')).toEqual([
+    ['apps/a', 'changed', { x: 1, y: 1 }, { x: 2, y: 2 }],
+  ]);
+});
+
 it('a write that cannot be read is reported for every manager', async () => {
   const history = buildHistory([['secrets/a', 'encrypted']], [['secrets/a', 'encrypted']]);
   expect(await select(history, 'helm')).toEqual([['secrets/a', 'unreadable']]);

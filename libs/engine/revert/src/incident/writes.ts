@@ -2,7 +2,7 @@
 import { type JsonObject, type ObjectKey } from '@etcd-kloset/kubernetes';
 import { UNFINISHED_MANAGER } from '../cluster/kube-api.ts';
 import { applyFieldEdits, listFieldEdits } from '../objects/field-edits.ts';
-import { findWriter, hasManager } from '../objects/field-managers.ts';
+import { findWriters, hasManager } from '../objects/field-managers.ts';
 import { getMetadata, toContent } from '../objects/object-fields.ts';
 import { type ChangeType, classifyChange, isRoutineChange } from './classify-change.ts';
 import { type KeyHistory, type StoredObject, type Version } from './history.ts';
@@ -19,7 +19,8 @@ export interface Write {
   readonly version: Version;
   readonly type: ChangeType;
   readonly fields: readonly string[];
-  readonly manager: string | undefined;
+  /** The difference between two snapshots may combine the writes of several managers. */
+  readonly managers: readonly string[];
 }
 
 type Objects = Map<Version | undefined, StoredObject>;
@@ -28,8 +29,13 @@ type Objects = Map<Version | undefined, StoredObject>;
 const REPEAT_MS = 3000;
 
 /** Helm 3 writes its records as `Helm`, and the objects of a release as `helm`, so case is ignored. */
-export function getAuthor({ type, manager }: Pick<Write, 'type' | 'manager'>): string {
-  return type === 'deleted' ? DELETIONS : (manager?.toLowerCase() ?? UNKNOWN_AUTHOR);
+function listAuthors({ type, managers }: Pick<Write, 'type' | 'managers'>): string[] {
+  if (type === 'deleted') return [DELETIONS];
+  return managers.length === 0 ? [UNKNOWN_AUTHOR] : managers.map((manager) => manager.toLowerCase());
+}
+
+export function isByAnyAuthor(write: Pick<Write, 'type' | 'managers'>, authors: readonly string[]): boolean {
+  return authors.some((author) => listAuthors(write).includes(author.toLowerCase()));
 }
 
 /** The versions that `listWrites` needs. */
@@ -55,10 +61,10 @@ export function listWrites(
     const isRepeated =
       write.type === 'changed' &&
       last !== undefined &&
-      last.manager !== UNFINISHED_MANAGER &&
+      !last.managers.includes(UNFINISHED_MANAGER) &&
       +period.findWriteTime(version.revision) - +period.findWriteTime(last.version.revision) <= REPEAT_MS;
-    const manager = write.manager ?? (isRepeated ? last.manager : undefined);
-    writes.push({ previous, version, ...write, manager });
+    const managers = write.managers.length === 0 && isRepeated ? last.managers : write.managers;
+    writes.push({ previous, version, ...write, managers });
   }
   return writes;
 }
@@ -67,31 +73,31 @@ export function describeWrite(
   place: ObjectKey,
   previous: StoredObject | undefined,
   next: StoredObject | undefined,
-): Pick<Write, 'type' | 'fields' | 'manager'> | undefined {
+): Pick<Write, 'type' | 'fields' | 'managers'> | undefined {
   if ((previous?.problem ?? next?.problem) !== undefined)
     return {
       type: previous === undefined ? 'created' : next === undefined ? 'deleted' : 'changed',
       fields: [],
-      manager: undefined,
+      managers: [],
     };
   const change = classifyChange(previous?.object, next?.object);
   if (change === undefined || isRoutineChange(change.type, place, (previous ?? next)!.object!))
     return undefined;
-  if (change.type === 'deleted') return { ...change, manager: undefined };
+  if (change.type === 'deleted') return { ...change, managers: [] };
   // The first write of a revert adds its manager, and the second one removes it.
   const [wasUnfinished, isUnfinished] = [previous, next].map((stored) =>
     hasManager(stored?.object, (name) => name === UNFINISHED_MANAGER),
   );
   return {
     ...change,
-    manager:
-      wasUnfinished === isUnfinished ? findWriter(previous?.object, next!.object!) : UNFINISHED_MANAGER,
+    managers:
+      wasUnfinished === isUnfinished ? findWriters(previous?.object, next!.object!) : [UNFINISHED_MANAGER],
   };
 }
 
 /**
  * Returns an object's states before and after the writes of some authors, as if no other author had written in between.
- * The second state is added to `objects`.
+ * The second state is added to `objects`. It is a problem if the backup cannot separate their writes from those of others.
  *
  * @returns undefined if these authors have not written to the object
  */
@@ -100,8 +106,7 @@ export function isolateWrites(
   authors: readonly string[],
   objects: Objects,
 ): { before: Version | undefined; after: Version | undefined } | undefined {
-  const isSelected = (write: Write): boolean =>
-    authors.some((author) => author.toLowerCase() === getAuthor(write));
+  const isSelected = (write: Write): boolean => isByAnyAuthor(write, authors);
   // Any manager may have written a value that cannot be read, so the plan must report it.
   const unreadable = allWrites.find(
     (write) =>
@@ -111,6 +116,18 @@ export function isolateWrites(
   if (unreadable !== undefined) return { before: unreadable.previous, after: unreadable.version };
   const selected = allWrites.filter(isSelected);
   if (selected.length === 0) return undefined;
+  const shared = selected.find(
+    ({ managers }) =>
+      managers.length > 1 &&
+      !managers.every((manager) => isByAnyAuthor({ type: 'changed', managers: [manager] }, authors)),
+  );
+  if (shared !== undefined) {
+    const after = { revision: shared.version.revision };
+    objects.set(after, {
+      problem: `The backup cannot separate the writes of ${shared.managers.join(' and ')}. To revert them together, give each with --by.`,
+    });
+    return { before: shared.previous, after };
+  }
   const findBefore = ([first]: readonly Write[]): Version | undefined =>
     first!.type === 'created' ? undefined : first!.previous;
   if (selected.some(({ type }) => type === 'deleted')) {

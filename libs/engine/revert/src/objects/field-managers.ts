@@ -35,15 +35,15 @@ export function withManager(object: JsonObject, manager: string): JsonObject {
   return withFields(object, 'metadata', { managedFields: [...listEntries(object), entry] });
 }
 
-/** Returns the manager that wrote a version, if the entries show it. A manager that only lost fields keeps its time. */
-export function findWriter(previous: JsonObject | undefined, next: JsonObject): string | undefined {
+/** Returns the managers that wrote between two versions, as far as the entries show them. A manager that only lost fields keeps its time. */
+export function findWriters(previous: JsonObject | undefined, next: JsonObject): string[] {
   const hasGained = (entry: JsonObject): boolean => {
     const earlier = listEntries(previous).find((each) => isSameManager(each, entry));
     const earlierPaths = new Set(listPaths(earlier));
     return earlier?.['time'] !== entry['time'] || listPaths(entry).some((path) => !earlierPaths.has(path));
   };
-  const writer = listEntries(next).find((entry) => entry['subresource'] !== 'status' && hasGained(entry));
-  return writer && getStringAtPath(writer, 'manager');
+  const writers = listEntries(next).filter((entry) => entry['subresource'] !== 'status' && hasGained(entry));
+  return [...new Set(writers.map((entry) => getStringAtPath(entry, 'manager')))];
 }
 
 /** Returns the entries of `live`, in which the fields of one manager belong again to those that had them in `before`. */
