@@ -179,6 +179,7 @@ await describeWith(
       const revert = async (words: readonly string[]): Promise<readonly string[]> => {
         const result = await bed.run(...words, '--yes');
         expect(result).toMatchObject({ code: 0 });
+        expect(result.stderr).not.toContain('this plan lacks the rest');
         return findCommands(result.stdout)[0]!.words;
       };
       const undoRestore = await revert([...selection, 'deletions']);
@@ -299,6 +300,27 @@ await describeWith(
           await kubectl('get deployment web -o jsonpath={.spec.replicas},{.metadata.labels.later}'),
         ).toBe('2,kept');
       });
+
+      it.each([
+        ['deleted', 'delete deployment web', 'created'],
+        ['changed', 'scale deployment web --replicas 0', 'changed'],
+      ] as const)(
+        'recognises its own write to a %s object if the request is repeated',
+        async (type, mistake, written) => {
+          const { plan } = await prepare(`repeated-${type}`, type, mistake);
+          const repeating: KubeApi = {
+            ...api,
+            async request(method, requestPath, body) {
+              if (requestPath.endsWith('=etcd-kloset-revert')) await api.request(method, requestPath, body);
+              return api.request(method, requestPath, body);
+            },
+          };
+          const { problems, differences, writes } = await write(await plan(), repeating);
+          expect([...problems.values(), ...differences.values()]).toEqual([]);
+          expect(writes?.changes).toMatchObject([{ type: written }]);
+          expect((await plan()).steps).toMatchObject([{ action: 'none', problems: [] }]);
+        },
+      );
 
       it('finishes an object that an interrupted run has created', async () => {
         const { kubectl, plan } = await prepare('halted', 'deleted', 'delete deployment web');

@@ -312,7 +312,10 @@ async function planAndWrite(
     isTerminal: report.isTerminal,
     hasEncryptionConfig: options.encryptionConfig.length > 0,
   };
-  if (period.endOfBackup !== undefined && options.until === undefined && inScope === undefined)
+  // A range and --until state where the incident ends.
+  const hasOpenEnd =
+    period.deletions !== undefined || (options.since !== undefined && options.until === undefined);
+  if (period.endOfBackup !== undefined && hasOpenEnd && inScope === undefined)
     report.warn(
       `the backup ends at ${formatTime(period.endOfBackup.toISOString())}. If the mistake went on after that, this plan lacks the rest`,
     );

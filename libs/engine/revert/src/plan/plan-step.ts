@@ -244,5 +244,10 @@ export function isSameWrite(planned: Step, current: Step): boolean {
     planned.action === 'create' &&
     current.live !== undefined &&
     findRecreatingComponent(current.live) !== undefined;
-  return completesDefault || isDeepStrictEqual(summarize(planned), summarize(current));
+  // An update that was answered with a timeout may have been carried out, so that only its second write remains.
+  return (
+    completesDefault ||
+    current.action === 'finish' ||
+    isDeepStrictEqual(summarize(planned), summarize(current))
+  );
 }

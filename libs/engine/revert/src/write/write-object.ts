@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { getAtPath, type JsonObject, LAST_APPLIED, toManifest } from '@etcd-kloset/kubernetes';
 import { findObject, UNFINISHED_MANAGER } from '../cluster/kube-api.ts';
 import { applyFieldEdits } from '../objects/field-edits.ts';
-import { withManager } from '../objects/field-managers.ts';
+import { hasManager, withManager } from '../objects/field-managers.ts';
 import {
   getFields,
   getList,
@@ -101,10 +101,14 @@ async function sendWithFreeAddresses(
       isKind(object, 'Service') && hasStatus(error, 422)
         ? withoutRejectedAddress(object, error.message)
         : undefined;
-    if (freed === undefined) throw error;
     // The address of a Service that exists again is taken too, which is an ordinary conflict.
-    if (method === 'POST' && (await findObject(api, buildObjectPath(step.change))) !== undefined)
-      throw changedSincePlanError();
+    if (method === 'POST' && (freed !== undefined || hasStatus(error, 409))) {
+      const existing = await findObject(api, buildObjectPath(step.change));
+      // The API server may have carried out an earlier request that it answered with a timeout.
+      if (hasManager(existing, (name) => name === UNFINISHED_MANAGER)) return existing!;
+      if (existing !== undefined && freed !== undefined) throw changedSincePlanError();
+    }
+    if (freed === undefined) throw error;
     const written = await sendWithFreeAddresses(context, step, freed, method, path);
     reportLoss(step, 'Its old cluster IP or node port is taken, so it has a new one.');
     return written;

@@ -1,9 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getStringAtPath, type JsonObject, rankForApply } from '@etcd-kloset/kubernetes';
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import { buildVolumePath, createOwnerFinder, type KubeApi, REQUESTS_AT_ONCE } from '../cluster/kube-api.ts';
+import {
+  buildVolumePath,
+  createOwnerFinder,
+  type KubeApi,
+  REQUESTS_AT_ONCE,
+  UNFINISHED_MANAGER,
+} from '../cluster/kube-api.ts';
 import { type ObjectChange } from '../incident/object-changes.ts';
 import { type ChangeRange } from '../incident/undo-command.ts';
+import { hasManager } from '../objects/field-managers.ts';
 import { getMetadata, withFields } from '../objects/object-fields.ts';
 import { type RevertPlan } from '../plan/plan-revert.ts';
 import { buildObjectPath, isWrite, type Step } from '../plan/plan-step.ts';
@@ -101,6 +108,9 @@ export async function writePlan(
     try {
       const firstWrite = firstWrites.get(step) ?? (await writeObject(context, step));
       firstWrites.set(step, firstWrite);
+      // The answer to the write itself may have been a timeout.
+      if (step.action !== 'finish' && hasManager(firstWrite.object, (name) => name === UNFINISHED_MANAGER))
+        recordRevision(firstWrite.object);
       context.missing.delete(step);
       if (step.action !== 'delete') await finishObject(context, firstWrite.step, firstWrite.object!);
       written.add(step.change);
