@@ -1,6 +1,6 @@
 /* More rows for the table of incidents: accidents in which one action has many parts, or the backup lags behind. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type provideTool, run, ServerProcess } from '@etcd-kloset/testing';
 import { type Incident, type Scene } from './revert-incidents.ts';
 import {

@@ -84,7 +84,7 @@ export const clusterAuditSchema = z.object({
       action: z
         .string()
         .describe(
-          '`backup`, `download`, `read`, `restore`, `recover`, `ticket`, `task`, `retention`, `policy`, `cluster` or `keys`.',
+          '`backup`, `download`, `read`, `restore`, `recover`, `delete`, `ticket`, `task`, `retention`, `policy`, `cluster` or `keys`.',
         ),
       detail: z.string(),
       snapshot: z.string().nullable(),

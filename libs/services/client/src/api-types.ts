@@ -1764,7 +1764,7 @@ export interface components {
     };
     ClusterAudit: {
       access: {
-        /** @description `backup`, `download`, `read`, `restore`, `recover`, `ticket`, `task`, `retention`, `policy`, `cluster` or `keys`. */
+        /** @description `backup`, `download`, `read`, `restore`, `recover`, `delete`, `ticket`, `task`, `retention`, `policy`, `cluster` or `keys`. */
         action: string;
         /** @description The user or API key, as the program that wrote the entry named it. */
         actor: string;

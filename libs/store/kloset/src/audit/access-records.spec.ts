@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { clusterByName } from '../cluster/cluster-folder.ts';
+import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { createMemoryStorage, newStore } from '../testing/index.ts';
-import { withAccessRecord } from './access-records.ts';
+import { readUidsDeletedByReverts, recordAccess, withAccessRecord } from './access-records.ts';
 
 describe('withAccessRecord', () => {
   afterEach(() => void jest.useRealTimers());
@@ -29,4 +30,15 @@ describe('withAccessRecord', () => {
     expect(await Promise.all(requests)).toHaveLength(1);
     expect(warn).toHaveBeenCalledWith(expect.stringContaining('not recorded in the audit trail'));
   });
+});
+
+it('only the owner can record that a revert has deleted an object', async () => {
+  const { store, ring, bundle } = await newStore(createMemoryStorage());
+  const owner = clusterByName(store, ring, 'prod');
+  const writer = { ...owner, ring: createCredentialRing(issueWriterCredential(bundle, 'prod')) };
+  const warn = jest.fn();
+  await recordAccess(owner, { action: 'delete', detail: '', deletedUids: ['a', 'b'] }, { warn });
+  await recordAccess(writer, { action: 'delete', detail: '', deletedUids: ['forged'] }, { warn });
+  expect(warn).not.toHaveBeenCalled();
+  expect(await readUidsDeletedByReverts(owner, new Date())).toEqual(new Set(['a', 'b']));
 });
