@@ -163,7 +163,14 @@ const ACCIDENTS: readonly Incident[] = [
       )('apply', buildDeployment('web', 1));
     },
     mistake: ({ kubectl }) => kubectl('delete namespace pruned pruned-too'),
-    repair: ({ revert }) => revert(0),
+    async repair({ bed, revert }) {
+      expect((await revert(0, '--dry-run')).stdout).toMatch(
+        /restore +namespaces pruned\s[^]*restore +deployments pruned-too\/web/,
+      );
+      // A narrowed command closes the alert if it covers all of the alert's objects.
+      await revert(0, '-n', 'pruned,pruned-too');
+      expect(await bed.listAlerts()).toEqual([]);
+    },
     deployAgain: ({ kubectl }) => kubectl('apply', ...buildConfigMaps(2)),
   },
   {
@@ -333,6 +340,7 @@ function buildOperatorRow(python: string): Incident {
       });
       await waitForDeployments(scene, 3);
       await kubectl('wait daskcluster/jobs --for jsonpath={.status.phase}=Running --timeout 120s');
+      await waitForRoomInMinute();
     },
     mistake: ({ kubectl }) => kubectl('delete namespace dask'),
     async repair({ bed, revert, expected, expectField }) {
@@ -341,7 +349,10 @@ function buildOperatorRow(python: string): Incident {
         expectField(name, ['spec', 'template', 'metadata', 'ownerReferences'], expect.any(Array));
       expect(await bed.listAlerts()).toHaveLength(1);
       await revert(0);
-      expect(await bed.listAlerts()).toEqual([]);
+      // The alert also counts the other team's deletion, which this command has left alone.
+      expect(await bed.listAlerts()).toMatchObject([
+        { cause: expect.stringContaining('The namespace neighbour lost objects') as string },
+      ]);
     },
     async deployAgain(scene) {
       await scene.kubectl('scale daskworkergroup jobs-default --replicas 3');
