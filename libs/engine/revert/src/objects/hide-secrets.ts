@@ -10,6 +10,8 @@ import {
 
 /** Such as `env`, `extraEnv`, `extraEnvVars` and `environment`. */
 const ENVIRONMENT_FIELD = /(?:^env|[-_]env|Env)(?:s|[-_]?[Vv]ar(?:iable)?s?|ironment(?:Variables)?)?$/;
+/** Such as `password`, `adminPassword` and `api_key`. */
+const CREDENTIAL_FIELD = /(?:password|passphrase|token|(?:api|private|secret|access)[-_]?key)$/i;
 /** These annotations hold a copy of the whole object as text. */
 const COPY_ANNOTATIONS = [LAST_APPLIED, 'kapp.k14s.io/original'];
 
@@ -30,6 +32,7 @@ export function hideSecrets(objects: readonly (JsonObject | undefined)[]): (Json
     const isNamed = typeof json['name'] === 'string';
     const hideField = (name: string, value: Json): Json => {
       if ((isNamed && name === 'value') || COPY_ANNOTATIONS.includes(name)) return replace(value);
+      if (typeof value === 'string' && CREDENTIAL_FIELD.test(name)) return replace(value);
       if (isNamed && (name === 'name' || name === 'valueFrom')) return hide(value, false);
       // A label may have the name `env` too, but its value is a string.
       const hasVariables = ENVIRONMENT_FIELD.test(name) && (isObject(value) || Array.isArray(value));

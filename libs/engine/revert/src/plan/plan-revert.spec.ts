@@ -273,6 +273,7 @@ describe('the description of a changed field', () => {
     ['a list of assignments', (value) => ({ environment: [`A=${value}`] })],
     ['a Secret in a list', (a) => ({ manifests: [{ apiVersion: 'v1', kind: 'Secret', stringData: { a } }] })],
     ['a Secret in a field', (a) => ({ template: { kind: 'Secret', data: { a } } })],
+    ['a field for a credential', (value) => ({ database: { adminPassword: value } })],
     ['a copy of the object', (value) => ({ annotations: { 'kapp.k14s.io/original': value } })],
   ])('has no values from %s, and neither has the diff', async (_, buildSpec) => {
     const [old, changed] = [buildSpec('secret-one'), buildSpec('secret-two')];
