@@ -1,7 +1,5 @@
 import { keys, type RedisHandle } from '@etcd-kloset/jobs/internal';
 
-type Reply = [stream: string, entries: [id: string, fields: string[]][]][] | null;
-
 /** Waits for the events of backups. It counts its own commands, so that they can be told from those of the services. */
 export class JobEvents {
   commandCount = 0;
@@ -31,7 +29,7 @@ export class JobEvents {
 
   async #listen(stream: string): Promise<void> {
     for (let after = '0'; ; this.commandCount++) {
-      const reply = (await this.#client.xread('BLOCK', 5000, 'STREAMS', stream, after)) as Reply;
+      const reply = await this.#client.xread('BLOCK', 5000, 'STREAMS', stream, after);
       for (const [id, fields] of reply?.[0]?.[1] ?? []) {
         after = id;
         const { type, data } = JSON.parse(fields[5]!) as { type: string; data: { backup?: string } };

@@ -4,7 +4,6 @@ import { api, queries } from '../api/client.ts';
 import { useEvents } from '../events/use-events.ts';
 
 export type Snapshot = components['schemas']['Snapshot'];
-export type Job = components['schemas']['Job'];
 export type Decision = components['schemas']['RetentionDecision'];
 
 const clusterQueryKey = (cluster: string, ...parts: readonly string[]) => ['clusters', cluster, ...parts];

@@ -1,5 +1,6 @@
 import { type CloudEvent } from '@etcd-kloset/client';
-import { type Decision, type Job, type Snapshot } from './cluster-queries.ts';
+import { type Job } from '../jobs/pipeline-queries.ts';
+import { type Decision, type Snapshot } from './cluster-queries.ts';
 import { describeRetentionDecision, matchesFilter, buildHistory } from './history.ts';
 
 const at = (minute: number): string => `2026-12-21T06:${String(minute).padStart(2, '0')}:00.000Z`;

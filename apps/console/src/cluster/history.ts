@@ -6,7 +6,8 @@ import { formatKeepReasons } from '../snapshot/retention-text.ts';
 import { formatDuration } from '../ui/format.ts';
 import { PROOFS, AFTER_DATA_LOSS } from '../ui/proof-status.tsx';
 import { type Tone } from '../ui/status.tsx';
-import { type Snapshot, type Job, type Decision } from './cluster-queries.ts';
+import { type Job } from '../jobs/pipeline-queries.ts';
+import { type Snapshot, type Decision } from './cluster-queries.ts';
 
 /** One row in the history of a cluster. */
 export interface HistoryEntry {

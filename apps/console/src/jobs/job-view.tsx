@@ -5,7 +5,7 @@ import { Link } from 'wouter';
 import { useRetryJob } from '../ui/actions.ts';
 import { api } from '../api/client.ts';
 import { useHasRole } from '../api/session.ts';
-import { type Job } from '../cluster/cluster-queries.ts';
+import { type Job } from './pipeline-queries.ts';
 import { buildSnapshotPath } from '../snapshot/restore-point.ts';
 import { ClusterLink } from '../ui/cluster-link.tsx';
 import { Fact } from '../ui/fact.tsx';

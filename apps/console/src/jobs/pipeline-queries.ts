@@ -1,8 +1,8 @@
 import { bodyOf, type components } from '@etcd-kloset/client';
 import { queryOptions } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
-import { type Job } from '../cluster/cluster-queries.ts';
 
+export type Job = components['schemas']['Job'];
 export type WorkerCount = components['schemas']['WorkerCount'];
 
 const REFRESH_MS = 5000;

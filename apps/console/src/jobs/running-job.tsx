@@ -4,13 +4,12 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
 import { api } from '../api/client.ts';
 import { useHasRole } from '../api/session.ts';
-import { type Job } from '../cluster/cluster-queries.ts';
 import { Finding } from '../ui/finding.tsx';
 import { formatBytes, formatCount } from '../ui/format.ts';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { Status } from '../ui/status.tsx';
 import { useMutationWithNotification } from '../ui/use-action.ts';
-import { workersQuery } from './pipeline-queries.ts';
+import { type Job, workersQuery } from './pipeline-queries.ts';
 import { describeWait } from './wait-reasons.ts';
 
 /** The stages of a backup, in order. */

@@ -1,6 +1,5 @@
 /* Puts into words why a backup waits, and finds the worker that it lacks. */
-import { type Job } from '../cluster/cluster-queries.ts';
-import { type WorkerCount } from './pipeline-queries.ts';
+import { type Job, type WorkerCount } from './pipeline-queries.ts';
 
 export const WORKER_NAMES: Record<WorkerCount['kind'], string> = {
   'snapshot-worker': 'snapshot worker',
