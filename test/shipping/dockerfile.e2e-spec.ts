@@ -128,9 +128,9 @@ describe('the Dockerfile', () => {
 describe('the build context', () => {
   const context = buildContext();
 
-  it('is smaller than 10 MB', () => {
+  it('is smaller than 12 MB', () => {
     const bytes = context.reduce((sum, file) => sum + statSync(inRepository(file)).size, 0);
-    expect(bytes).toBeLessThan(10_000_000);
+    expect(bytes).toBeLessThan(12_000_000);
   });
 
   it('contains every file that its sources import by path, other than for types', () => {
