@@ -95,7 +95,8 @@ try {
     await addEarlierSnapshots(fleet.system.stores['main']!, old, SNAPSHOTS);
     for (const name of old) await reportChangedCluster(fleet.system.redis, 'main', name);
     await fleet.backUp(old);
-    await sleep(MINUTE_MS);
+    // The API's one reading of the added records must not count as idle work.
+    while ((await fleet.measure(() => fleet.settle())).storeRequests > old.length);
     compare(await measureBackups(old));
   }
   if (LARGE_FLEET > CLUSTERS) await measureUrgentRequest();
