@@ -4,7 +4,7 @@ import { formatTable } from '../output/table.ts';
 
 const COLUMNS = [{ title: 'TIME' }, { title: 'NAMESPACE' }, { title: 'TOOL' }, { title: 'CHANGE' }];
 
-/** Each entry is one row of a table, with its command below it. */
+/** Formats the list of changes as a table. Each row is followed by the command that reverts that change. */
 export function formatBursts(bursts: readonly BurstDocument[]): string {
   if (bursts.length === 0) return '';
   const rows = bursts.map(({ time, namespaces, managers, summary }) => [

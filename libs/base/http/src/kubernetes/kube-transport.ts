@@ -66,7 +66,11 @@ export class KubeTransport {
     this.#options = options;
   }
 
-  /** Returns the final answer, whatever its status. @throws what `createError` returns; the signal's reason */
+  /**
+   * Sends a request and reads the whole response. An HTTP error status is returned, not thrown.
+   *
+   * @throws the error from `createError`, or the signal's reason if the request is aborted
+   */
   async request(request: KubeRequest): Promise<{ status: number; text: string }> {
     const response = await this.open(request);
     try {

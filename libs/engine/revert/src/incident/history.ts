@@ -67,7 +67,10 @@ function findPlace(key: string, { kubernetesPrefixes }: KeyView): ObjectKey | un
 
 const LEAD_MS = MINUTE_MS;
 
-/** Reads every write that the backup has, and compares the states at both ends of each gap. */
+/**
+ * Reads the period's writes from the change log. Where the log has a gap, it derives them by comparing the states before
+ * and after that gap.
+ */
 export async function withHistory<Result>(
   period: Period,
   withSource: WithSource,

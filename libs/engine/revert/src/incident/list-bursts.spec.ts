@@ -31,7 +31,7 @@ async function listCommands(history: History): Promise<string[]> {
 
 it.each<[string, TestWrite[], TestWrite[], string[]]>([
   [
-    'a deployment with its deletions, whoever the managers are',
+    'a deployment with its deletions, even with different field managers',
     [existing('apps/a/x'), existing('apps/a/y')],
     [write(1, 'apps/a/x', {}, 'one'), remove(2, 'apps/a/y'), write(3, 'apps/a/z', {}, 'two')],
     ['1..4 --scope namespace/a --delete-created'],

@@ -75,7 +75,10 @@ export interface StorePool {
   readKeyEpoch(name: string, purpose: StoreNeed): Promise<number | undefined>;
   /** Like {@link readKeyEpoch}, for the epoch in which a store that is opened for `backup` writes now. */
   readWritingEpoch(name: string): Promise<number | undefined>;
-  /** Sets the key epochs of all running services. A store that is opened for `backup` writes in the oldest valid one. */
+  /**
+   * Records which key epochs the running services hold. Backups are encrypted for the oldest of them that is still valid,
+   * so that every service can read them during a key rotation.
+   */
   setServiceEpochs(name: string, epochs: readonly number[]): void;
   /** Checks a store within a time limit. Store errors are returned, not thrown. */
   checkHealth(name: string): Promise<StoreHealth>;
