@@ -38,7 +38,7 @@ async function readSecret(name = 'password'): Promise<string> {
 
 /** Returns a command of the recovery sheet. @param otherHosts replaces the options that name the hosts */
 async function readFromSheet(step: number | 'rehearsal', otherHosts?: string): Promise<string> {
-  const sheet = await desk.sh('cat recovery-sheet-prod.txt');
+  const sheet = await desk.sh('sed s/ACCESS_KEY_FILE/hosts.json/ recovery-sheet-prod.txt');
   const command = step === 'rehearsal' ? sheet.split('\n').at(-1)! : readSheetCommands(sheet, step)[0]!;
   return `${otherHosts === undefined ? command : command.replace(/--ssh \S+( --api-servers \S+)?/, otherHosts)} --yes`;
 }

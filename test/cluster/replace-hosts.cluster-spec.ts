@@ -132,7 +132,7 @@ describe('a hardened cluster whose hosts come and go', () => {
     await cp(6).sh('etcd-kloset backup');
     await Promise.all([4, 5, 6].map((number) => cp(number).powerOff()));
     await Promise.all(controlPlanes.map((host) => host.bootWithoutImages()));
-    await desk.sh(`mkdir drawer; mv identity.txt drawer; cp /share/etcd-kloset-*.tar.gz drawer
+    await desk.sh(`mkdir drawer; mv identity.txt hosts.json drawer; cp /share/etcd-kloset-*.tar.gz drawer
       rm -rf .cache .config .local /opt/etcd-kloset`);
     const commands = [
       readSheetInstallCommand(sheet),

@@ -225,6 +225,8 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       expectTranscript('docs/getting-started.md', name, output, {
         [decodeURIComponent(store)]: 's3://etcd-backups/prod?region=eu-central-1',
         [folder]: '/home/ann',
+        'hosts holds': 'hosts.json holds',
+        '--host-credentials hosts': '--host-credentials hosts.json',
       });
     }
     expect(readFile(hosts[0], 'etc/etcd-kloset/keeper.key')).toContain('cluster "prod" only');

@@ -48,6 +48,7 @@ export async function writeRecoverySheet(
       // The stored policy has the terms of the lock.
       store: withObjectLockParameter(description.address ?? 'STORE', undefined),
       allowDelete: protection.isDeleteAllowed || undefined,
+      hostCredentials: options.hostCredentials && path.basename(options.hostCredentials),
     },
   });
   const name = `recovery-sheet-${cluster!.toLowerCase().replace(/[^a-z0-9._-]+/g, '-')}`;

@@ -19,8 +19,17 @@ describe('the recovery sheet', () => {
     expect(sheet).toMatch(
       /recover --ssh admin@etcd1 --api-servers cp1 --member etcd.service .* --key-file owner.key\n/,
     );
-    expect(sheet).toMatch(/setup --ssh cp1,admin@etcd1 .* --key-file owner.key --allow-delete\n/);
+    expect(sheet).toMatch(/setup --ssh cp1,admin@etcd1 .* --key-file owner.key --allow-delete /);
     expect(sheet).toMatch(/recover --rehearse --ssh SPARE .* --key-file owner.key$/);
+  });
+
+  it("never lets `setup` give the administrator's S3 access key to new hosts", () => {
+    expect(format({ setupOptions: {} })).toMatch(/setup .* --host-credentials ACCESS_KEY_FILE\n/);
+    expect(format({ setupOptions: { hostCredentials: 'hosts.csv' } })).toMatch(
+      /setup .* --host-credentials hosts.csv\n/,
+    );
+    const sftp = { id: 'abc', kind: 'sftp', address: 'sftp://nas/etcd', hasIdentity: true } as const;
+    expect(formatRecoverySheet(sftp, 'prod', { setupOptions: {} })).not.toContain('--host-credentials');
   });
 
   it("expects the hosts' archive beside the owner key, wherever it was during the installation", () => {

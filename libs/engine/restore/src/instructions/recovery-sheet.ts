@@ -3,6 +3,7 @@ import { type CommandOptions, formatFields, suggestCommand } from '@etcd-kloset/
 import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { listStoreAccessSetupCommands, type StoreDescription } from './command-arguments.ts';
 import { getDistribution, type RecoveredDistribution } from './detect-distribution.ts';
+import { describeHowToProtectNewHosts } from './protect-new-hosts.ts';
 
 /** What is known about an installation. The sheet has a placeholder or a general hint for the rest. */
 export interface SheetFacts {
@@ -19,7 +20,7 @@ export interface SheetFacts {
    * The options with which `setup` repeats the installation. Undefined unless `setup` made it. A setting of the stored
    * policy does not belong here, because an old sheet would revert later changes.
    */
-  readonly setupOptions?: Pick<CommandOptions['setup'], 'store' | 'allowDelete'>;
+  readonly setupOptions?: Pick<CommandOptions['setup'], 'store' | 'allowDelete' | 'hostCredentials'>;
 }
 
 /** The folder can have the archives of several platforms, so the first command uses one whose program starts. */
@@ -63,6 +64,14 @@ export function formatRecoverySheet(
   const ownerKeyNames = ownerKeys.flatMap(({ name, opensWith }) =>
     (opensWith === 'identity') === hasIdentity ? name : [],
   );
+  const protection =
+    setupOptions &&
+    describeHowToProtectNewHosts(kind, {
+      ssh: [...apiServers, ...hosts].join(','),
+      ...hostOptions,
+      ...storeAccessOptions,
+      ...setupOptions,
+    });
   const indent = (commands: readonly string[]): string[] => commands.map((command) => `     ${command}`);
   return [
     `Recovery sheet for the cluster ${cluster}`,
@@ -102,19 +111,7 @@ export function formatRecoverySheet(
           ...indent([suggestCommand('recover', [], { ...targetOptions, undo: true })]),
         ]
       : ['3. Run the printed commands in their order.']),
-    ...(setupOptions === undefined
-      ? []
-      : [
-          '4. If you have replaced hosts, protect the new ones. Add your --heartbeat, --notify and --host-credentials again:',
-          ...indent([
-            suggestCommand('setup', [], {
-              ssh: [...apiServers, ...hosts].join(','),
-              ...hostOptions,
-              ...storeAccessOptions,
-              ...setupOptions,
-            }),
-          ]),
-        ]),
+    ...(protection === undefined ? [] : [`4. ${protection.action}:`, ...indent([protection.command])]),
     '',
     'After step 1, this makes a workstation remember the cluster, so that later commands need only --cluster:',
     ...indent([

@@ -1,0 +1,29 @@
+import { type CommandOptions, suggestCommand } from '@etcd-kloset/errors';
+import { type StorageKind } from '@etcd-kloset/storage/backends';
+
+const ACCESS_KEY_PLACEHOLDER = 'ACCESS_KEY_FILE';
+
+/**
+ * The step that installs backups on replaced hosts. The recovery sheet and `recover` both print it.
+ *
+ * Without `--host-credentials`, `setup` would give the hosts the S3 access key of the administrator who runs it. The
+ * command therefore always has that option, with a placeholder if the file's name is unknown.
+ *
+ * @returns `action` is a text without its final punctuation
+ */
+export function describeHowToProtectNewHosts(
+  kind: StorageKind,
+  options: CommandOptions['setup'],
+): { action: string; command: string } {
+  const hostCredentials = kind === 's3' ? (options.hostCredentials ?? ACCESS_KEY_PLACEHOLDER) : undefined;
+  const credentialsNote =
+    hostCredentials !== undefined
+      ? ` ${String(hostCredentials)} holds the hosts' own access key.`
+      : kind === 'local'
+        ? ''
+        : " They get a copy of this command's credentials for the store.";
+  return {
+    action: `If you have replaced hosts, protect the new ones.${credentialsNote} Add your --heartbeat and --notify again`,
+    command: suggestCommand('setup', [], { ...options, hostCredentials }),
+  };
+}
