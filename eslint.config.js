@@ -26,6 +26,17 @@ const testFiles = [
   '**/conformance/**',
   '**/bench/**',
 ];
+const USE_TLS_CONTEXT =
+  'Use @etcd-kloset/http, or pass the result of `buildTlsContext` as `secureContext` and add this file to `tlsClients`.';
+/** The files that open TLS connections. Each one gets its context from `buildTlsContext`. */
+const tlsClients = [
+  'apps/installer/src/secrets-client.ts',
+  'libs/base/http/src/{http-client,outbound-fetch,proxy-tunnel,tls-context}.ts',
+  'libs/control-plane/recover/src/host/{host-probes,probe-peer-ports}.ts',
+  'libs/database/etcd/src/client/{dial,dial-failure}.ts',
+  'libs/protection/notify/src/send-email.ts',
+  'libs/services/jobs/src/redis/master-connector.ts',
+];
 /** Selects the function body in `it(…)`, `it.each(…)(…)` and `needs(…).it(…)`. */
 const testBody =
   "CallExpression:matches([callee.name='it'], [callee.callee.object.name='it'], [callee.property.name='it']) > :function > BlockStatement";
@@ -59,7 +70,7 @@ const layers = [
   { sourceTag: 'layer:hosts', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
   { sourceTag: 'layer:http', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
   { sourceTag: 'layer:storage', onlyDependOnLibsWithTags: ['layer:base', 'layer:http', 'layer:testing'] },
-  { sourceTag: 'layer:etcd', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
+  { sourceTag: 'layer:etcd', onlyDependOnLibsWithTags: ['layer:base', 'layer:http', 'layer:testing'] },
   {
     sourceTag: 'layer:kloset',
     onlyDependOnLibsWithTags: ['layer:base', 'layer:mvcc', 'layer:storage', 'layer:testing'],
@@ -159,6 +170,7 @@ const layers = [
     sourceTag: 'layer:installer',
     onlyDependOnLibsWithTags: [
       'layer:base',
+      'layer:http',
       'layer:storage',
       'layer:kloset',
       'layer:backup',
@@ -269,6 +281,31 @@ export default tseslint.config(
     files: ['apps/*/src/**/*.ts', 'libs/*/{errors,jobs,platform,client}/src/**/*.ts'],
     ignores: testFiles,
     rules: { 'no-restricted-imports': ['error', { patterns: [testLibrary] }] },
+  },
+  {
+    files: ['apps/*/src/**/*.ts', 'libs/*/*/src/**/*.ts'],
+    // The console and the published client also run in browsers, and the demo calls only its own servers.
+    ignores: [
+      ...testFiles,
+      ...tlsClients,
+      'apps/console/**',
+      'libs/services/client/**',
+      'apps/embedded/src/demo/**',
+    ],
+    rules: {
+      'no-restricted-globals': ['error', { name: 'fetch', message: USE_TLS_CONTEXT }],
+      '@typescript-eslint/no-restricted-imports': [
+        'error',
+        {
+          paths: [
+            { name: 'node:tls', importNames: ['default', 'connect', 'createSecureContext', 'TLSSocket'] },
+            { name: 'node:http2', importNames: ['default', 'connect'] },
+            { name: 'node:https' },
+            { name: 'undici' },
+          ].map((path) => ({ ...path, allowTypeImports: true, message: USE_TLS_CONTEXT })),
+        },
+      ],
+    },
   },
   {
     ...hooks.configs.flat.recommended,

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { createClient } from '@etcd-kloset/client';
+import { directFetch } from '@etcd-kloset/http';
 import { formatFatalError } from '@etcd-kloset/platform';
 import { keepThreadPoolAwake } from '@etcd-kloset/timing';
 import { InstallerError } from './errors.ts';
@@ -43,7 +44,7 @@ async function run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv
     },
   }).values;
   await sleep(Number(startDelaySeconds) * 1000);
-  return (await runSmokeTest(createClient({ url, key: apiKey }), {
+  return (await runSmokeTest(createClient({ url, key: apiKey, fetch: directFetch }), {
     clusters: clusterNames,
     kubeadmCluster,
     webhooks: webhookNames,

@@ -3,6 +3,7 @@ import { type IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
+import { buildTlsContext } from '@etcd-kloset/http';
 import { InstallerError } from './errors.ts';
 
 export type SecretData = Readonly<Record<string, string>>;
@@ -34,7 +35,7 @@ export async function createInClusterSecretsClient(env: NodeJS.ProcessEnv): Prom
   const readServiceAccountFile = (name: string): Promise<string> =>
     readFile(path.join(SERVICE_ACCOUNT, name), 'utf8');
   const namespace = await readServiceAccountFile('namespace');
-  const ca = await readServiceAccountFile('ca.crt');
+  const secureContext = buildTlsContext({ ca: await readServiceAccountFile('ca.crt') });
   const token = await readServiceAccountFile('token');
 
   /** @returns the response body, or undefined if the response has the status `toleratedStatus` */
@@ -48,7 +49,7 @@ export async function createInClusterSecretsClient(env: NodeJS.ProcessEnv): Prom
       const options = {
         host,
         port,
-        ca,
+        secureContext,
         method,
         signal: AbortSignal.timeout(TIMEOUT_MS),
         path: `/api/v1/namespaces/${namespace}/secrets${method === 'POST' ? '' : `/${name}`}`,

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ApiProblem, bodyOf, createClient } from '@etcd-kloset/client';
+import { directFetch } from '@etcd-kloset/http';
 import { describeError } from '@etcd-kloset/errors';
 import { type TicketSource } from '@etcd-kloset/kubernetes';
 import { CliError } from '../cli-error.ts';
@@ -24,7 +25,7 @@ export async function downloadWithTicket(
   { report, signal }: JobContext,
 ): Promise<string> {
   const file = path.join(source.scratchFolder, 'snapshot.db');
-  const client = createClient({ url: source.apiUrl });
+  const client = createClient({ url: source.apiUrl, fetch: directFetch });
   for (let attempt = 0, failureCount = 0; ; attempt++) {
     if (attempt > 0) await sleep(RETRY_DELAY_MS, undefined, { signal });
     try {

@@ -8,6 +8,7 @@ import {
   type KlosetClient,
   ApiProblem,
 } from '@etcd-kloset/client';
+import { directFetch } from '@etcd-kloset/http';
 
 type Schemas = components['schemas'];
 export type ClusterView = Schemas['Cluster'];
@@ -195,7 +196,7 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
  */
 async function fetchWithRateLimitRetry(request: Request, timeoutMs = TIMEOUT_MS): Promise<Response> {
   for (;;) {
-    const response = await fetch(request.clone(), { signal: AbortSignal.timeout(timeoutMs) });
+    const response = await directFetch(request.clone(), AbortSignal.timeout(timeoutMs));
     const retryAfterSeconds = Number(response.headers.get('retry-after'));
     if (response.status !== 429 || !(retryAfterSeconds > 0)) return response;
     await response.body?.cancel();

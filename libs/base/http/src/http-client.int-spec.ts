@@ -13,7 +13,7 @@ import {
   temporaryFolder,
 } from '@etcd-kloset/testing';
 import { HttpClient, type HttpClientOptions, readBody } from './http-client.ts';
-import { outboundFetch } from './outbound-fetch.ts';
+import { directFetch, outboundFetch } from './outbound-fetch.ts';
 import { postOnce } from './post-once.ts';
 import { type Resolve } from './public-address-lookup.ts';
 
@@ -24,7 +24,7 @@ let certificates: Certificates;
 const cleanUps: (() => unknown)[] = [];
 
 beforeAll(async () => {
-  certificates = await makeCertificates(folder);
+  certificates = await makeCertificates(folder, { intermediateCa: true });
 });
 afterEach(() => {
   for (const cleanUp of cleanUps.splice(0)) cleanUp();
@@ -63,10 +63,10 @@ function writeFile(name: string, contents: string | Buffer): string {
   return path.join(folder, name);
 }
 
-describe('a server with a private CA', () => {
+describe('a server with a private intermediate CA', () => {
   it('is rejected by default, without advice about flags of Node', async () => {
     const request = get(`https://127.0.0.1:${await listenWithTls('server')}`, { environment: {} });
-    await expect(request).rejects.toMatchObject({ message: 'unable to verify the first certificate' });
+    await expect(request).rejects.toMatchObject({ message: 'unable to get local issuer certificate' });
   });
 
   it.each<[string, (pem: string) => string | Buffer]>([
@@ -80,12 +80,23 @@ describe('a server with a private CA', () => {
     expect(await get(url, { environment: { SSL_CERT_FILE } })).toContain(' /a ');
   });
 
+  it('is rejected with another CA of the same root, even if it presents its whole chain', async () => {
+    const { server, ca, root, stranger } = certificates;
+    const cert = Buffer.concat([server.cert, ca, root].map((file) => readFileSync(file)));
+    const url = `https://127.0.0.1:${await listen(https.createServer({ cert, key: readFileSync(server.key) }, echo))}/a`;
+    await expect(get(url, { environment: { SSL_CERT_FILE: stranger.ca } })).rejects.toMatchObject({
+      code: 'SELF_SIGNED_CERT_IN_CHAIN',
+    });
+    for (const SSL_CERT_FILE of [ca, root])
+      expect(await get(url, { environment: { SSL_CERT_FILE } })).toContain(' /a ');
+  });
+
   it('is trusted as soon as its CA is added to SSL_CERT_DIR', async () => {
     const SSL_CERT_DIR = path.join(folder, 'certs');
     mkdirSync(SSL_CERT_DIR);
     writeFile('certs/README', 'not a certificate');
     const url = `https://127.0.0.1:${await listenWithTls('server')}/a`;
-    await expect(get(url, { environment: { SSL_CERT_DIR } })).rejects.toThrow('unable to verify');
+    await expect(get(url, { environment: { SSL_CERT_DIR } })).rejects.toThrow('unable to get local issuer');
     copyFileSync(certificates.ca, path.join(SSL_CERT_DIR, 'company.pem'));
     expect(await get(url, { environment: { SSL_CERT_DIR } })).toContain(' /a ');
   });
@@ -238,4 +249,14 @@ it('outboundFetch posts a form through the proxy, with the CAs of the environmen
     200,
     expect.stringMatching(/token .* code=a\+b$/),
   ]);
+});
+
+it('directFetch trusts the CAs of the environment, and has no size limit', async () => {
+  const url = `https://localhost:${await listenWithTls('server')}/download`;
+  const { env } = process;
+  process.env = { SSL_CERT_FILE: certificates.ca };
+  cleanUps.push(() => (process.env = env));
+  const body = 'x'.repeat(5_000_000);
+  const response = await directFetch(new Request(url, { method: 'POST', body }));
+  expect((await response.text()).endsWith(` ${body}`)).toBe(true);
 });

@@ -6,19 +6,17 @@ import { type ConnectionOptions, TLSSocket } from 'node:tls';
 import { HttpError } from './http-error.ts';
 import { type Environment, findProxy, type Proxy } from './proxy-settings.ts';
 import { openTunnel, proxyRefusedError, proxyUnreachableError, getTlsServerName } from './proxy-tunnel.ts';
-import { type CaFile, readCaFile, loadTrustedContext } from './trusted-certificates.ts';
+import { buildTlsContext } from './tls-context.ts';
+import { type CaFile, readCaFile } from './trusted-certificates.ts';
 
 export interface HttpClientOptions {
   /** The proxy and CA variables. Default: those of this process. */
   readonly environment?: Environment | undefined;
   /** CAs to trust in addition to the system's. */
   readonly caFile?: CaFile | undefined;
-  /** Overrides for TLS connections to servers. `ca` and `secureContext` replace all other CAs. */
+  /** Overrides for TLS connections to servers. `secureContext` replaces all other CAs. */
   readonly tls?:
-    | Pick<
-        ConnectionOptions,
-        'ca' | 'secureContext' | 'rejectUnauthorized' | 'servername' | 'checkServerIdentity'
-      >
+    | Pick<ConnectionOptions, 'secureContext' | 'rejectUnauthorized' | 'servername' | 'checkServerIdentity'>
     | undefined;
   /** Default: the proxy that the environment selects. */
   readonly chooseProxy?: ((url: URL) => Proxy | undefined) | undefined;
@@ -137,7 +135,7 @@ export class HttpClient {
     onTunnel: () => void,
   ): ClientRequest {
     const { caFile, tls, lookup: dnsLookup, idleMs: idleTimeoutMs } = this.#options;
-    const loadSecureContext = () => loadTrustedContext(this.#environment, caFile);
+    const loadSecureContext = () => buildTlsContext({}, { environment: this.#environment, caFile });
     const startRequest = (peer: URL, options: RoutedOptions): ClientRequest => {
       const isTls = peer.protocol === 'https:';
       const agent = isTls ? this.#httpsAgent : this.#httpAgent;
@@ -156,10 +154,7 @@ export class HttpClient {
       return request;
     }
     const prepareTlsOptionsAndTunnel = async (): Promise<ConnectionOptions> => {
-      const options = {
-        ...tls,
-        ...((tls?.ca ?? tls?.secureContext) === undefined && { secureContext: loadSecureContext() }),
-      };
+      const options = { ...tls, secureContext: tls?.secureContext ?? loadSecureContext() };
       if (proxy === undefined) return options;
       const socket = await openTunnel(proxy, url, loadSecureContext, signal);
       onTunnel();

@@ -2,7 +2,7 @@
 
 export { HttpClient, readBody } from './http-client.ts';
 export { HttpError, type HttpErrorCode } from './http-error.ts';
-export { outboundFetch } from './outbound-fetch.ts';
+export { directFetch, outboundFetch } from './outbound-fetch.ts';
 export {
   assertPostAllowed,
   type PostedAnswer,
@@ -11,4 +11,5 @@ export {
   postOnce,
 } from './post-once.ts';
 export { isPublicAddress, type Resolve, resolveAllowedAddresses } from './public-address-lookup.ts';
-export { type CaFile, readTrustedCertificates } from './trusted-certificates.ts';
+export { buildTlsContext } from './tls-context.ts';
+export { type CaFile } from './trusted-certificates.ts';

@@ -9,6 +9,7 @@ import {
   type Resolve,
   resolveAllowedAddresses,
 } from './public-address-lookup.ts';
+import { buildTlsContext } from './tls-context.ts';
 
 export interface PostLimits {
   /** The timeout for DNS, TCP and TLS setup. Default: 5 s. */
@@ -62,7 +63,10 @@ export async function postOnce(url: URL, options: PostOptions): Promise<PostedAn
 
   const client = new HttpClient({
     environment,
-    tls: { rejectUnauthorized: true, ...(ca !== undefined && { ca: Buffer.from(ca) }) },
+    tls: {
+      rejectUnauthorized: true,
+      ...(ca !== undefined && { secureContext: buildTlsContext({ ca: Buffer.from(ca) }) }),
+    },
     lookup: createPublicAddressLookup(allowPrivate, resolveHostname),
     connectMs: limits.connectMs,
   });

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
+import { getCACertificates } from 'node:tls';
 import { decodeText, normalizePem } from '@etcd-kloset/errors';
 import { HttpError } from './http-error.ts';
 import { type Environment } from './proxy-settings.ts';
@@ -40,7 +40,7 @@ export function readTrustedCertificates(environment: Environment = process.env, 
   ];
 }
 
-function readBuiltInCertificates(): ReadonlySet<string> {
+export function readBuiltInCertificates(): ReadonlySet<string> {
   return (builtInCertificates ??= new Set(
     [...getCACertificates('bundled'), ...getCACertificates('system')].flatMap(findPemCertificates),
   ));
@@ -102,18 +102,4 @@ const PEM_CERTIFICATE = /-----BEGIN ((?:TRUSTED )?CERTIFICATE)-----[^-]*(?:-----
 /** Returns the certificates in a text in one canonical form, whatever their indentation and line breaks. */
 function findPemCertificates(text: string): string[] {
   return normalizePem(text).match(PEM_CERTIFICATE)?.map(normalizePem) ?? [];
-}
-
-/** The number of different sets of CAs whose TLS contexts are kept. */
-const CACHED_CONTEXTS = 8;
-const contexts = new Map<string, SecureContext>();
-
-/** Returns a TLS context that trusts {@link readTrustedCertificates}. Creating one is slow, so they are shared. */
-export function loadTrustedContext(environment: Environment, caFile?: CaFile): SecureContext {
-  const certificates = readTrustedCertificates(environment, caFile);
-  const contextCacheKey = certificates.slice(readBuiltInCertificates().size).join('');
-  const context = contexts.get(contextCacheKey) ?? createSecureContext({ ca: certificates });
-  if (contexts.size >= CACHED_CONTEXTS && !contexts.has(contextCacheKey)) contexts.clear();
-  contexts.set(contextCacheKey, context);
-  return context;
 }

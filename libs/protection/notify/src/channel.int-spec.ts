@@ -232,7 +232,7 @@ describe('an e-mail', () => {
   let server: SMTPServer;
   let mails: { secure: boolean; user: unknown; to: string[]; message: string }[];
   beforeAll(async () => {
-    certificates = await makeCertificates(path.join(folder, 'tls'));
+    certificates = await makeCertificates(path.join(folder, 'tls'), { intermediateCa: true });
   });
   afterEach(() => new Promise<void>((resolve) => server.close(resolve)));
 

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { isIP } from 'node:net';
 import { isKlosetError } from '@etcd-kloset/errors';
-import { HttpError, readTrustedCertificates, resolveAllowedAddresses } from '@etcd-kloset/http';
+import { buildTlsContext, HttpError, resolveAllowedAddresses } from '@etcd-kloset/http';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { type CloudEvent, JobsError, toWebhookError } from '@etcd-kloset/jobs/webhooks';
 import { type ChannelSecrets, type ChannelSettings } from './channel-settings.ts';
@@ -35,7 +35,7 @@ export async function sendEmail(
       port: Number(port) || (usesTls ? 465 : 587),
       secure: usesTls,
       requireTLS: requireTls,
-      tls: { ...(isIP(host) === 0 && { servername: host }), ca: ca ?? readTrustedCertificates() },
+      tls: { ...(isIP(host) === 0 && { servername: host }), secureContext: buildTlsContext({ ca }) },
       ...(user !== undefined && { auth: { user, pass: password! } }),
       connectionTimeout: timeoutMs,
       greetingTimeout: timeoutMs,

@@ -2,13 +2,13 @@ import { type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { checkServerIdentity, createSecureContext } from 'node:tls';
+import { checkServerIdentity } from 'node:tls';
 import { describeError } from '@etcd-kloset/errors';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { HttpClient } from '../http-client.ts';
 import { HttpError } from '../http-error.ts';
 import { type Environment, findProxy, parseProxy } from '../proxy-settings.ts';
-import { readTrustedCertificates } from '../trusted-certificates.ts';
+import { buildTlsContext } from '../tls-context.ts';
 import {
   buildImpersonationHeaders,
   type Credentials,
@@ -200,13 +200,7 @@ export class KubeTransport {
       idleMs: timeoutMs,
       connectMs: Math.min(timeoutMs, 30_000),
       tls: {
-        // Go trusts every certificate in a CA file, whereas OpenSSL asks for a self-signed one by default.
-        secureContext: createSecureContext({
-          ca: ca ?? readTrustedCertificates(environment),
-          cert,
-          key,
-          allowPartialTrustChain: true,
-        }),
+        secureContext: buildTlsContext({ ca, cert, key }, { environment }),
         rejectUnauthorized: cluster['insecure-skip-tls-verify'] !== true,
         ...(serverName !== undefined && {
           servername: isIP(serverName) === 0 ? serverName : '',

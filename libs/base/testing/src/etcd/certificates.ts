@@ -13,6 +13,8 @@ export interface CertificateFiles {
 export interface Certificates {
   /** The CA that the cluster's servers and clients trust. */
   readonly ca: string;
+  /** The self-signed CA. It is the same as `ca` unless `intermediateCa` is set. */
+  readonly root: string;
   /** For 127.0.0.1, ::1 and localhost. */
   readonly server: CertificateFiles;
   /** A certificate from the trusted CA, but for a different host. */
@@ -30,15 +32,25 @@ export interface Certificates {
   client(name: string): Promise<CertificateFiles>;
 }
 
+export interface CertificateOptions {
+  /** Whether `ca` and `stranger.ca` are intermediate CAs of one root, as in a company's PKI. Default: false. */
+  readonly intermediateCa?: boolean | undefined;
+}
+
 const LOCAL_ALT_NAMES = 'IP:127.0.0.1,IP:::1,DNS:localhost';
 
 /**
  * Copies two CAs and their certificates into `folder`. They are generated with `openssl` once per test run.
  */
-export async function makeCertificates(folder: string): Promise<Certificates> {
-  await cp(await ensureSharedFixtureFolder('certificates', generateCertificates), folder, {
-    recursive: true,
-  });
+export async function makeCertificates(
+  folder: string,
+  { intermediateCa = false }: CertificateOptions = {},
+): Promise<Certificates> {
+  const fixtureFolder = await ensureSharedFixtureFolder(
+    intermediateCa ? 'intermediate-certificates' : 'certificates',
+    (emptyFolder) => generateCertificates(emptyFolder, intermediateCa ? 'root-ca' : undefined),
+  );
+  await cp(fixtureFolder, folder, { recursive: true });
   const getCertAndKeyPaths = (name: string): CertificateFiles => ({
     cert: path.join(folder, `${name}.crt`),
     key: path.join(folder, `${name}.key`),
@@ -46,6 +58,7 @@ export async function makeCertificates(folder: string): Promise<Certificates> {
   const certPromiseByClientName = new Map<string, Promise<CertificateFiles>>();
   return {
     ca: getCertAndKeyPaths('ca').cert,
+    root: getCertAndKeyPaths(intermediateCa ? 'root-ca' : 'ca').cert,
     server: getCertAndKeyPaths('server'),
     wrongHost: getCertAndKeyPaths('wrong-host'),
     stranger: {
@@ -63,9 +76,10 @@ export async function makeCertificates(folder: string): Promise<Certificates> {
   };
 }
 
-async function generateCertificates(folder: string): Promise<void> {
-  const trustedCa = await makeAuthority(folder, 'ca');
-  const untrustedCa = await makeAuthority(folder, 'stranger-ca');
+async function generateCertificates(folder: string, root: string | undefined): Promise<void> {
+  if (root !== undefined) await makeAuthority(folder, root);
+  const trustedCa = await makeAuthority(folder, 'ca', root);
+  const untrustedCa = await makeAuthority(folder, 'stranger-ca', root);
   await trustedCa.issueCertificate('server', 'etcd', LOCAL_ALT_NAMES);
   await trustedCa.issueCertificate('wrong-host', 'etcd', 'DNS:another-host.example,IP:192.0.2.1');
   await untrustedCa.issueCertificate('stranger-server', 'etcd', LOCAL_ALT_NAMES);
@@ -76,7 +90,8 @@ interface Authority {
   issueCertificate(file: string, commonName: string, altNames: string): Promise<CertificateFiles>;
 }
 
-async function makeAuthority(folder: string, name: string): Promise<Authority> {
+/** @param issuer the name of the CA that signs this one. Without it, the CA is self-signed. */
+async function makeAuthority(folder: string, name: string, issuer?: string): Promise<Authority> {
   const caKeyPath = await writePrivateKeyFile(folder, name);
   const subjectAndExpiryArgs = ['-subj', `/CN=${name}`, '-days', '30'];
   await run('openssl', [
@@ -86,6 +101,7 @@ async function makeAuthority(folder: string, name: string): Promise<Authority> {
     '-key',
     caKeyPath,
     ...subjectAndExpiryArgs,
+    ...(issuer === undefined ? [] : ['-CA', `${folder}/${issuer}.crt`, '-CAkey', `${folder}/${issuer}.key`]),
     '-out',
     `${folder}/${name}.crt`,
   ]);

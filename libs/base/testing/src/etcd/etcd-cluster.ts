@@ -7,7 +7,12 @@ import { type Reaper, startReaper } from '../reaper.ts';
 import { run, type RunResult } from '../run.ts';
 import { type EtcdTools, type EtcdVersion, requireEtcd } from '../tools/require-tools.ts';
 import { createUsersAndEnableAuth, type EtcdUser, ROOT } from './authentication.ts';
-import { type CertificateFiles, type Certificates, makeCertificates } from './certificates.ts';
+import {
+  type CertificateFiles,
+  type CertificateOptions,
+  type Certificates,
+  makeCertificates,
+} from './certificates.ts';
 import { EtcdClient, type EtcdClientOptions } from './etcd-client.ts';
 import { EtcdMember, withoutEtcdVariables } from './etcd-member.ts';
 
@@ -15,7 +20,7 @@ import { EtcdMember, withoutEtcdVariables } from './etcd-member.ts';
 const LIMIT_MS = 60_000;
 const POLL_MS = 20;
 
-export interface EtcdClusterOptions {
+export interface EtcdClusterOptions extends CertificateOptions {
   /** Default: 3.5. */
   readonly version?: EtcdVersion;
   /** The number of voting members. Default: 1. */
@@ -93,7 +98,9 @@ export class EtcdCluster {
     const etcdPrograms = await requireEtcd(options.version);
     const folder = await mkdtemp(path.join(DISK_TMPDIR, 'etcd-kloset-cluster-'));
     const certificates =
-      options.tls === undefined ? undefined : await makeCertificates(path.join(folder, 'certificates'));
+      options.tls === undefined
+        ? undefined
+        : await makeCertificates(path.join(folder, 'certificates'), options);
     const clientCertificate = options.tls === 'mutual' ? await certificates!.client('root') : undefined;
     const cluster = new EtcdCluster(etcdPrograms, folder, options, certificates, clientCertificate);
     try {
@@ -259,7 +266,11 @@ export class EtcdCluster {
     if (this.certificates === undefined) return undefined;
     const clientCertificate = this.clientCertificate;
     return {
-      rootCertificate: await readFile(this.certificates.ca),
+      // The gRPC library needs the whole chain, up to a self-signed certificate.
+      rootCertificate: Buffer.concat([
+        await readFile(this.certificates.ca),
+        await readFile(this.certificates.root),
+      ]),
       privateKey: clientCertificate && (await readFile(clientCertificate.key)),
       certChain: clientCertificate && (await readFile(clientCertificate.cert)),
     };

@@ -2,6 +2,7 @@ import https from 'node:https';
 import { text } from 'node:stream/consumers';
 import { describeError } from '@etcd-kloset/errors';
 import { findApiServer, readKubeconfig } from '@etcd-kloset/hosts';
+import { buildTlsContext } from '@etcd-kloset/http';
 import { type HostContext } from '../host-context.ts';
 import { checkEtcd, type EtcdCheck, type EtcdCheckRequest } from './etcd-check.ts';
 import { runsOnHostItself, runOnHost } from './run-on-host.ts';
@@ -84,7 +85,8 @@ export async function callApiServer(
     // Verify a local API server under the name `kubernetes`. Its certificate always has that name, but lacks the
     // loopback address.
     const serverNameOption = server === endpoint ? {} : { servername: 'kubernetes' };
-    return await sendRequest(`${server}${path}`, { ca, cert, key, ...serverNameOption, signal }, patch);
+    const tlsOptions = { secureContext: buildTlsContext({ ca, cert, key }), ...serverNameOption };
+    return await sendRequest(`${server}${path}`, { ...tlsOptions, signal }, patch);
   } catch (error) {
     signal.throwIfAborted();
     return { ok: false, text: describeError(error) };

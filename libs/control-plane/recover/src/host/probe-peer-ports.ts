@@ -7,6 +7,7 @@ import { networkInterfaces } from 'node:os';
 import { describeError, type Probe } from '@etcd-kloset/errors';
 import { type EtcdTls, parseEndpoint } from '@etcd-kloset/etcd';
 import { type HostFiles, resolveHostPath, type HostTls } from '@etcd-kloset/hosts';
+import { buildTlsContext } from '@etcd-kloset/http';
 import { pollUntil } from '@etcd-kloset/timing';
 
 const RESPONSE_TIMEOUT_MS = 3000;
@@ -50,16 +51,21 @@ export async function waitForPeerPort(
 async function requestMembers(url: string, tls: EtcdTls | undefined): Promise<PeerAnswer | undefined> {
   const readIfPresent = async (file: string | undefined): Promise<Buffer | undefined> =>
     file === undefined ? undefined : readFile(file);
+  const isTls = url.startsWith('https:');
   const options = {
     timeout: RESPONSE_TIMEOUT_MS,
     signal: AbortSignal.timeout(2 * RESPONSE_TIMEOUT_MS),
     agent: false,
-    ca: await readIfPresent(tls?.caFile),
-    cert: await readIfPresent(tls?.certFile),
-    key: await readIfPresent(tls?.keyFile),
+    ...(isTls && {
+      secureContext: buildTlsContext({
+        ca: await readIfPresent(tls?.caFile),
+        cert: await readIfPresent(tls?.certFile),
+        key: await readIfPresent(tls?.keyFile),
+      }),
+    }),
   } as const;
   const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-    const request = (url.startsWith('https:') ? https : http).get(url, options, resolve);
+    const request = (isTls ? https : http).get(url, options, resolve);
     request.on('error', reject).on('timeout', () => request.destroy(new Error('the request timed out')));
   });
   const clusterId = response.headers['x-etcd-cluster-id'];

@@ -62,109 +62,118 @@ async function backUp(client: EtcdClient): Promise<void> {
   await client.streamSnapshot(member!, () => undefined);
 }
 
-await describeWith(requireEtcd(), 'a cluster with client certificates and authentication', () => {
-  let cluster: EtcdCluster;
-  let endpoint: string;
+await describeWith(
+  requireEtcd(),
+  'a cluster with an intermediate CA, client certificates and authentication',
+  () => {
+    let cluster: EtcdCluster;
+    let endpoint: string;
 
-  beforeAll(async () => {
-    cluster = await EtcdCluster.start({ tls: 'mutual', auth: true });
-    endpoint = cluster.endpoints[0]!;
-  });
+    beforeAll(async () => {
+      cluster = await EtcdCluster.start({ tls: 'mutual', auth: true, intermediateCa: true });
+      endpoint = cluster.endpoints[0]!;
+    });
 
-  afterAll(() => cluster.stop());
+    afterAll(() => cluster.stop());
 
-  async function issueCertificate(name: string): Promise<EtcdTls> {
-    const { cert, key } = await cluster.certificates!.client(name);
-    return { caFile: cluster.certificates!.ca, certFile: cert, keyFile: key };
-  }
-
-  it('uses the name in the certificate as the user', async () => {
-    const client = await connect(endpoint, await issueCertificate('root'));
-    expect(client.isAuthenticated).toBe(false);
-    await backUp(client);
-  });
-
-  it('prefers the user and password to the name in the certificate', async () => {
-    const client = await connect(endpoint, await issueCertificate('reader'), root);
-    expect(client.isAuthenticated).toBe(true);
-    await backUp(client);
-  });
-
-  it('denies a user without the root role the revision, the hash and the snapshot', async () => {
-    for (const client of [
-      await connect(endpoint, await issueCertificate('reader')),
-      await connect(endpoint, await issueCertificate('root'), reader),
-    ]) {
-      const [member] = await client.members();
-      for (const ask of [
-        () => client.linearizableRevision(),
-        () => client.hashKV(member!, 1n),
-        () => client.streamSnapshot(member!, () => undefined),
-      ]) {
-        await expect(ask()).rejects.toMatchObject({
-          code: 'etcd.permission-denied',
-          retryable: false,
-          advice: expect.stringContaining('root role') as string,
-        });
-      }
+    async function issueCertificate(name: string): Promise<EtcdTls> {
+      const { cert, key } = await cluster.certificates!.client(name);
+      return { caFile: cluster.certificates!.ca, certFile: cert, keyFile: key };
     }
-  });
 
-  it('refuses a wrong password at once', async () => {
-    const wrong = connect(endpoint, await issueCertificate('root'), { user: 'root', password: 'wrong' });
-    await expect(wrong).rejects.toMatchObject({
-      code: 'etcd.auth',
-      retryable: false,
-      context: { reason: 'wrong-password' },
+    it('uses the name in the certificate as the user', async () => {
+      const client = await connect(endpoint, await issueCertificate('root'));
+      expect(client.isAuthenticated).toBe(false);
+      await backUp(client);
     });
-  });
 
-  it('rejects a missing client certificate and one from another CA', async () => {
-    const { ca, stranger } = cluster.certificates!;
-    await expect(connect(endpoint, { caFile: ca }, root)).rejects.toMatchObject({
-      code: 'etcd.tls',
-      context: { reason: 'client-certificate-required' },
+    it('prefers the user and password to the name in the certificate', async () => {
+      const client = await connect(endpoint, await issueCertificate('reader'), root);
+      expect(client.isAuthenticated).toBe(true);
+      await backUp(client);
     });
-    const { cert, key } = stranger.client;
-    await expect(connect(endpoint, { caFile: ca, certFile: cert, keyFile: key }, root)).rejects.toMatchObject(
-      {
+
+    it('denies a user without the root role the revision, the hash and the snapshot', async () => {
+      for (const client of [
+        await connect(endpoint, await issueCertificate('reader')),
+        await connect(endpoint, await issueCertificate('root'), reader),
+      ]) {
+        const [member] = await client.members();
+        for (const ask of [
+          () => client.linearizableRevision(),
+          () => client.hashKV(member!, 1n),
+          () => client.streamSnapshot(member!, () => undefined),
+        ]) {
+          await expect(ask()).rejects.toMatchObject({
+            code: 'etcd.permission-denied',
+            retryable: false,
+            advice: expect.stringContaining('root role') as string,
+          });
+        }
+      }
+    });
+
+    it('refuses a wrong password at once', async () => {
+      const wrong = connect(endpoint, await issueCertificate('root'), { user: 'root', password: 'wrong' });
+      await expect(wrong).rejects.toMatchObject({
+        code: 'etcd.auth',
+        retryable: false,
+        context: { reason: 'wrong-password' },
+      });
+    });
+
+    it('does not trust the members through another CA of the same root', async () => {
+      const tls = { ...(await issueCertificate('root')), caFile: cluster.certificates!.stranger.ca };
+      await expect(connect(endpoint, tls)).rejects.toMatchObject({ context: { reason: 'unknown-ca' } });
+    });
+
+    it('rejects a missing client certificate and one from another CA', async () => {
+      const { ca, stranger } = cluster.certificates!;
+      await expect(connect(endpoint, { caFile: ca }, root)).rejects.toMatchObject({
+        code: 'etcd.tls',
+        context: { reason: 'client-certificate-required' },
+      });
+      const { cert, key } = stranger.client;
+      await expect(
+        connect(endpoint, { caFile: ca, certFile: cert, keyFile: key }, root),
+      ).rejects.toMatchObject({
         code: 'etcd.tls',
         context: { reason: 'client-certificate-rejected' },
         message: expect.stringContaining(cert) as string,
-      },
-    );
-  });
-
-  it('is reached at an IPv6 address with a zone, which is ignored in certificate verification', async () => {
-    const port = Number(new URL(endpoint).port);
-    const relay = net.createServer((socket) => {
-      const member = net.connect(port, '127.0.0.1');
-      member.on('error', () => socket.destroy());
-      socket.on('error', () => member.destroy());
-      socket.pipe(member).pipe(socket);
+      });
     });
-    await new Promise<void>((resolve) => relay.listen(0, '::1', resolve));
-    try {
-      const zoned = `https://[::1%lo]:${(relay.address() as AddressInfo).port}`;
-      const client = await connect(zoned, await issueCertificate('root'));
-      expect(await client.members()).toHaveLength(1);
-    } finally {
-      relay.close();
-    }
-  });
 
-  it('rejects a certificate that is not valid yet, without the error calling it expired', async () => {
-    const { ca } = cluster.certificates!;
-    const { cert, key } = await issueFutureCertificate(path.dirname(ca));
-    const early = connect(endpoint, { caFile: ca, certFile: cert, keyFile: key });
-    await expect(early).rejects.toMatchObject({
-      code: 'etcd.tls',
-      context: { reason: 'client-certificate-rejected' },
-      message: expect.stringMatching(/which is not valid before 2\d{3}-/) as string,
+    it('is reached at an IPv6 address with a zone, which is ignored in certificate verification', async () => {
+      const port = Number(new URL(endpoint).port);
+      const relay = net.createServer((socket) => {
+        const member = net.connect(port, '127.0.0.1');
+        member.on('error', () => socket.destroy());
+        socket.on('error', () => member.destroy());
+        socket.pipe(member).pipe(socket);
+      });
+      await new Promise<void>((resolve) => relay.listen(0, '::1', resolve));
+      try {
+        const zoned = `https://[::1%lo]:${(relay.address() as AddressInfo).port}`;
+        const client = await connect(zoned, await issueCertificate('root'));
+        expect(await client.members()).toHaveLength(1);
+      } finally {
+        relay.close();
+      }
     });
-    await expect(early).rejects.not.toThrow('expired');
-  });
-});
+
+    it('rejects a certificate that is not valid yet, without the error calling it expired', async () => {
+      const { ca } = cluster.certificates!;
+      const { cert, key } = await issueFutureCertificate(path.dirname(ca));
+      const early = connect(endpoint, { caFile: ca, certFile: cert, keyFile: key });
+      await expect(early).rejects.toMatchObject({
+        code: 'etcd.tls',
+        context: { reason: 'client-certificate-rejected' },
+        message: expect.stringMatching(/which is not valid before 2\d{3}-/) as string,
+      });
+      await expect(early).rejects.not.toThrow('expired');
+    });
+  },
+);
 
 await describeWith(requireEtcd(), 'a cluster with TLS', () => {
   let cluster: EtcdCluster;

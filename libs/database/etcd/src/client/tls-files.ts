@@ -1,11 +1,12 @@
-import { decodeText, normalizePem } from '@etcd-kloset/errors';
+import { decodeText, isKlosetError, normalizePem } from '@etcd-kloset/errors';
+import { buildTlsContext } from '@etcd-kloset/http/tls';
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import tls from 'node:tls';
+import { type SecureContext } from 'node:tls';
 import { type EtcdTls } from './connection-settings.ts';
 import { EtcdError } from './etcd-error.ts';
 
-const loading = new WeakMap<EtcdTls, Promise<tls.SecureContext>>();
+const loading = new WeakMap<EtcdTls, Promise<SecureContext>>();
 
 /**
  * Reads and validates the TLS files. Concurrent connections share the result, because a context with the
@@ -13,7 +14,7 @@ const loading = new WeakMap<EtcdTls, Promise<tls.SecureContext>>();
  *
  * @throws EtcdError `etcd.file`, which names the file and the problem
  */
-export function loadSecureContext(settings: EtcdTls): Promise<tls.SecureContext> {
+export function loadSecureContext(settings: EtcdTls): Promise<SecureContext> {
   const pendingContext = loading.get(settings);
   if (pendingContext !== undefined) return pendingContext;
   const secureContextPromise = buildSecureContext(settings).finally(() => loading.delete(settings));
@@ -21,7 +22,7 @@ export function loadSecureContext(settings: EtcdTls): Promise<tls.SecureContext>
   return secureContextPromise;
 }
 
-async function buildSecureContext(settings: EtcdTls): Promise<tls.SecureContext> {
+async function buildSecureContext(settings: EtcdTls): Promise<SecureContext> {
   const { caFile, certFile, keyFile } = settings;
   if ((certFile === undefined) !== (keyFile === undefined)) {
     throw new EtcdError(
@@ -31,12 +32,12 @@ async function buildSecureContext(settings: EtcdTls): Promise<tls.SecureContext>
     );
   }
   const [ca, cert, key] = await Promise.all([
-    caFile === undefined ? (settings.ca ?? listSystemCaCertificates()) : readPem(caFile, 'CERTIFICATE'),
+    caFile === undefined ? settings.ca : readPem(caFile, 'CERTIFICATE'),
     certFile === undefined ? settings.cert : readPem(certFile, 'CERTIFICATE'),
     keyFile === undefined ? settings.key : readPem(keyFile, 'PRIVATE KEY'),
   ]);
   try {
-    return tls.createSecureContext({ ca, cert, key, minVersion: 'TLSv1.2' });
+    return buildTlsContext({ ca, cert, key, minVersion: 'TLSv1.2' });
   } catch (cause) {
     throw unusableTlsError(settings, cause);
   }
@@ -53,11 +54,6 @@ export async function readClientCertificateExpiry({ certFile, cert }: EtcdTls = 
     // Ignore the error here, because any connection that needs the certificate reports it.
     return undefined;
   }
-}
-
-/** The CAs to trust if none is configured: those of the system, as in etcdctl, plus Node's own. */
-function listSystemCaCertificates(): string[] {
-  return [...tls.getCACertificates('default'), ...tls.getCACertificates('system')];
 }
 
 async function readPem(file: string, kind: 'CERTIFICATE' | 'PRIVATE KEY'): Promise<string> {
@@ -84,6 +80,7 @@ async function readPem(file: string, kind: 'CERTIFICATE' | 'PRIVATE KEY'): Promi
 }
 
 function unusableTlsError({ caFile, certFile, keyFile }: EtcdTls, cause: unknown): EtcdError {
+  if (isKlosetError(cause)) return new EtcdError('etcd.file', cause.message, { advice: cause.advice, cause });
   const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
   if (code === 'ERR_OSSL_X509_KEY_VALUES_MISMATCH') {
     return new EtcdError('etcd.file', `The key ${keyFile} does not belong to the certificate ${certFile}.`, {

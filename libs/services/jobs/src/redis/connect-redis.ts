@@ -1,5 +1,6 @@
+import { type ConnectionOptions } from 'node:tls';
 import { type Redis } from 'ioredis';
-import { readTrustedCertificates } from '@etcd-kloset/http';
+import { buildTlsContext } from '@etcd-kloset/http';
 import { type JobsError } from '../errors.ts';
 import { type RedisTls } from './connection-settings.ts';
 import { bracedPrefix } from './key-names.ts';
@@ -80,7 +81,7 @@ export function connectRedis(options: ConnectRedisOptions): RedisHandle {
   const isTls = parsedUrl.isTls || tls !== undefined;
   const credentialAndTlsReaders = {
     credentials: createCredentialsReader(parsedUrl.credentials, options.readUrl),
-    tls: isTls ? () => withDefaultCas(typeof tls === 'function' ? tls() : tls) : undefined,
+    tls: isTls ? () => toConnectionOptions(typeof tls === 'function' ? tls() : tls) : undefined,
   };
   const masterTracker = trackMaster(credentialAndTlsReaders);
   const openClient = (shouldFailFast: boolean): Redis => {
@@ -112,8 +113,9 @@ export function connectRedis(options: ConnectRedisOptions): RedisHandle {
   };
 }
 
-function withDefaultCas(tls: RedisTls = {}): RedisTls {
-  return { ...tls, ca: tls.ca ?? readTrustedCertificates() };
+function toConnectionOptions(tls: RedisTls = {}): ConnectionOptions {
+  const { servername: _servername, rejectUnauthorized: _rejectUnauthorized, ...contextOptions } = tls;
+  return { secureContext: buildTlsContext(contextOptions), ...tls };
 }
 
 function createCredentialsReader(

@@ -9,7 +9,7 @@ export interface ConnectionSettings {
   /** Returns the current credentials. It never throws. */
   readonly credentials: () => RedisCredentials;
   /** Undefined without TLS. */
-  readonly tls: (() => RedisTls) | undefined;
+  readonly tls: (() => ConnectionOptions) | undefined;
 }
 
 const CREDENTIALS = ['username', 'password', 'sentinelUsername', 'sentinelPassword'] as const;

@@ -1,7 +1,7 @@
 import { connect as connectPlain, isIP, Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, type ConnectionOptions } from 'node:tls';
 import { AbstractConnector, Redis, type RedisOptions } from 'ioredis';
-import { type ConnectionSettings, installCredentialGetters, type RedisTls } from './connection-settings.ts';
+import { type ConnectionSettings, installCredentialGetters } from './connection-settings.ts';
 import { type Address, badUrlError } from './redis-url.ts';
 
 type EmitError = (type: string, error: Error) => void;
@@ -129,7 +129,7 @@ export function isReadOnlyReplica(readInfoField: (name: string) => string | unde
 function openSocket(
   to: Address & { readonly family: number | undefined },
   givenHost: string,
-  readTlsOptions: (() => RedisTls) | undefined,
+  readTlsOptions: (() => ConnectionOptions) | undefined,
 ): Socket {
   if (readTlsOptions === undefined) return connectPlain(to);
   const servername = isIP(to.host) === 0 ? to.host : givenHost;

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { type AddressInfo, connect as connectTo, createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -57,21 +57,24 @@ await describeWith(requireRedis(), 'Redis in production setups', (program) => {
     }
   }
 
-  describe('with TLS, a private CA and client certificates', () => {
+  describe('with TLS, an intermediate CA and client certificates', () => {
     let folder: string;
     let certificates: Certificates;
     let url: string;
     beforeAll(async () => {
       folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-redis-tls-'));
-      certificates = await makeCertificates(folder);
+      certificates = await makeCertificates(folder, { intermediateCa: true });
     });
     afterAll(() => rm(folder, { recursive: true }));
     beforeEach(async () => {
       const [port] = await reserveFreePorts(1);
       const { cert, key } = certificates.server;
+      // Redis uses OpenSSL, and needs the whole chain to verify its clients.
+      const chain = path.join(folder, 'chain.crt');
+      await writeFile(chain, [await readFile(certificates.ca), await readFile(certificates.root)]);
       await start(
         ...['--tls-port', String(port), '--tls-cert-file', cert, '--tls-key-file', key],
-        ...['--tls-ca-cert-file', certificates.ca, '--tls-auth-clients', 'yes'],
+        ...['--tls-ca-cert-file', chain, '--tls-auth-clients', 'yes'],
       );
       url = `rediss://localhost:${port}`;
     });

@@ -261,7 +261,7 @@ describe('a webhook delivery', () => {
     let keys: https.ServerOptions;
     beforeAll(async () => {
       folder = await mkdtemp(path.join(tmpdir(), 'etcd-kloset-webhooks-'));
-      certificates = await makeCertificates(folder);
+      certificates = await makeCertificates(folder, { intermediateCa: true });
       const { cert, key } = certificates.server;
       keys = { cert: await readFile(cert), key: await readFile(key) };
     });
@@ -282,7 +282,7 @@ describe('a webhook delivery', () => {
       const url = `https://127.0.0.1:${there.port}/`;
       await expect(deliver(inside(there.port, { url }), EVENT)).rejects.toMatchObject({
         code: 'webhook.unreachable',
-        cause: expect.objectContaining({ code: 'UNABLE_TO_VERIFY_LEAF_SIGNATURE' }) as Error,
+        cause: expect.objectContaining({ code: 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY' }) as Error,
       });
       const { cert, key } = certificates.wrongHost;
       const wrong = await receiver((_request, response) => response.end(), {

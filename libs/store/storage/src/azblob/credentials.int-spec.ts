@@ -155,7 +155,7 @@ await describeWith(requireAzurite(), 'on a server that accepts bearer tokens,', 
   let trusted: NodeJS.ProcessEnv;
 
   beforeAll(async () => {
-    const certificates = await makeCertificates(folder);
+    const certificates = await makeCertificates(folder, { intermediateCa: true });
     server = await AzuriteServer.start(program, certificates.server);
     tokens = await startTokenServer(certificates.server, 'token of the pod');
     // Pass a minimal environment, so that no real credentials of this machine are used.

@@ -111,7 +111,7 @@ describe('a profile in the address', () => {
   });
 
   it('trusts its ca_bundle', async () => {
-    const { ca, server: pair } = await makeCertificates(folder);
+    const { ca, server: pair } = await makeCertificates(folder, { intermediateCa: true });
     const identity = { cert: await readFile(pair.cert), key: await readFile(pair.key) };
     const server = createServer(identity, (_request, response) => void response.end('bytes'));
     await once(server.listen(0, '127.0.0.1'), 'listening');
