@@ -28,6 +28,7 @@ import { type Action, type ExitCode, type Invocation } from '../commands/command
 import type { forgetOptions } from '../commands/forget.ts';
 import { formatTime, formatCountWithNoun } from '../output/format.ts';
 import { KEEP_REASONS } from '../output/keep-reasons.ts';
+import { noteFurtherRemovals } from '../output/retention-preview.ts';
 import { formatTable } from '../output/table.ts';
 import { toRoutineDeletions } from '../store/routine-deletions.ts';
 import { withStore } from '../store/with-store.ts';
@@ -102,19 +103,15 @@ async function forgetById(
     for (const { cluster, id } of foundSnapshots)
       if ((await requireForgettable(cluster, id)).isViolation && options.dryRun === true)
         warnAboutProtectedSnapshots([id], report);
-  const snapshotsByCluster = Map.groupBy(
-    options.dryRun === true ? [] : foundSnapshots,
-    ({ cluster }) => cluster.id,
-  );
-  for (const snapshots of snapshotsByCluster.values()) {
+  for (const snapshots of Map.groupBy(foundSnapshots, ({ cluster }) => cluster.id).values()) {
     const { cluster } = snapshots[0]!;
-    if (isUndo)
-      await unforget(
-        cluster,
-        snapshots.map(({ id }) => id),
-        { signal, onWait: report.note },
-      );
-    else for (const { id } of snapshots) await forgetSnapshot(cluster, id);
+    const namedIds = snapshots.map(({ id }) => id);
+    const forgetNamed = async (handle: Cluster): Promise<void> => {
+      for (const id of namedIds) await forgetSnapshot(handle, id);
+    };
+    if (!isUndo) await noteFurtherRemovals(report, cluster, forgetNamed, namedIds);
+    if (options.dryRun === true) continue;
+    await (isUndo ? unforget(cluster, namedIds, { signal, onWait: report.note }) : forgetNamed(cluster));
   }
   const ids = foundSnapshots.map(({ id }) => id);
   let isViolated = false;

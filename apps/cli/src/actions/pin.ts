@@ -2,6 +2,7 @@ import { unpinSnapshot } from '@etcd-kloset/kloset';
 import type { Action, ExitCode } from '../commands/command.ts';
 import type { pinOptions, unpinOptions } from '../commands/forget.ts';
 import { formatTime } from '../output/format.ts';
+import { noteFurtherRemovals } from '../output/retention-preview.ts';
 import { findNamedSnapshot } from '@etcd-kloset/catalog';
 import { pinSnapshot } from '@etcd-kloset/retention';
 import { withStore } from '../store/with-store.ts';
@@ -33,6 +34,7 @@ export const unpin: Action<typeof unpinOptions> = async (invocation) => {
   return withStore<ExitCode>(invocation, 'keep', async (store, ring) => {
     ring.maintenancePrivateKey(ring.epoch);
     const { cluster, id } = await findNamedSnapshot(store, ring, reference, options.cluster);
+    await noteFurtherRemovals(report, cluster, (simulated) => unpinSnapshot(simulated, id));
     await unpinSnapshot(cluster, id);
     // --json: with --undo
     report.done({ unpinned: id }, () => `unpinned ${id}: the retention rules apply to it again`);

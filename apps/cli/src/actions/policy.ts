@@ -18,11 +18,10 @@ import {
 } from '@etcd-kloset/kloset';
 import {
   applySettlement,
-  formatPolicyPreview,
   type HistoryReview,
   KEY_NAMES,
   planSettlement,
-  previewPolicy,
+  previewRetention,
   reviewHistory,
   type Settlement,
   type Incident,
@@ -33,6 +32,7 @@ import { type Action, type ExitCode, type Invocation } from '../commands/command
 import type { policySetOptions, policySettleOptions, policyShowOptions } from '../commands/policy.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { formatCountWithNoun, formatTime } from '../output/format.ts';
+import { formatPreview } from '../output/retention-preview.ts';
 import { parseRetentionRules } from '../store/retention-rules.ts';
 import { toRoutineDeletions } from '../store/routine-deletions.ts';
 import { withStore } from '../store/with-store.ts';
@@ -160,14 +160,14 @@ export const setPolicy: Action<typeof policySetOptions> = (invocation) =>
         report.warn(
           "on AWS, the hosts' IAM policy limits the length of locks, so first replace it with the one that `etcd-kloset setup --print-policy` prints for this address",
         );
-      // If an entry is unreadable, the readable policy may be outdated, so a comparison with it would hide removals.
-      const before = stored.rejected.length > 0 ? undefined : stored.policy;
-      const preview = await previewPolicy(cluster, before, policy);
+      const preview = await previewRetention(cluster, (simulated) =>
+        recordPolicy(simulated, requested, scope),
+      );
       if (isChanged) {
         const plan = [
           `Plan for ${name}:`,
-          ...(before === undefined ? [formatSettings(policy)] : []),
-          ...formatPolicyPreview(preview).map((line) => `  ${line}`),
+          ...(stored.policy === undefined || stored.rejected.length > 0 ? [formatSettings(policy)] : []),
+          formatPreview(preview),
         ];
         await requireUserConfirmation(invocation, plan.join('\n'), 'policy.not-agreed');
       }
@@ -209,14 +209,13 @@ export const reverseViolations: Action<typeof policySettleOptions> = (invocation
   settle(invocation, 'reverse');
 
 /** A settlement gives up the unreadable policy entries, which may have kept more than the last readable one. */
-async function describeFallbackPolicy({ cluster, stored }: Settlement): Promise<string[]> {
-  if (stored.rejected.length === 0) return [];
+function describeFallbackPolicy({ stored, signsPolicy }: Settlement): string[] {
+  if (stored.rejected.length === 0 || !signsPolicy) return [];
   const policy = stored.layers.owner ?? stored.policy;
   if (policy === undefined) return ['No readable policy remains. Store one with `etcd-kloset policy set`.'];
   return [
     'The last readable policy will apply. If it is outdated, run `etcd-kloset policy set` instead.',
     formatSettings(policy),
-    ...formatPolicyPreview(await previewPolicy(cluster, undefined, policy)).map((line) => `  ${line}`),
   ];
 }
 
@@ -240,7 +239,12 @@ function settle(
         ...listSteps('unpin', unpin),
         ...listSteps('release for deletion', forget),
         '  release the held restore points',
-        ...(await describeFallbackPolicy(settlement)),
+        ...describeFallbackPolicy(settlement),
+        formatPreview(
+          await previewRetention(cluster, (simulated) =>
+            applySettlement({ ...settlement, cluster: simulated }, { signal, onWait: report.note }),
+          ),
+        ),
       ];
       await requireUserConfirmation(invocation, plan.join('\n'), 'policy.not-agreed');
       await applySettlement(settlement, { signal, onWait: report.note });

@@ -7,6 +7,7 @@ import {
   DEFAULT_SETUP_POLICY,
   formatPolicyChanges,
   getDeletionPolicy,
+  listPolicyChanges,
   mergeRulesKeepingMost,
   type ProtectionPolicy,
   readPolicy,
@@ -16,9 +17,10 @@ import {
   withRoutineDeletions,
 } from '@etcd-kloset/kloset';
 import {
-  formatPolicyPreview,
-  type PolicyPreview,
-  previewPolicy,
+  formatRetentionPreview,
+  planForget,
+  previewRetention,
+  type RetentionPreview,
   reviveNeededSnapshots,
 } from '@etcd-kloset/retention';
 import { SetupError } from './errors.ts';
@@ -33,7 +35,7 @@ export interface PlannedPolicy {
   /** See `recordPolicy`. */
   readonly isDelegated: boolean;
   /** Undefined for a new store. */
-  readonly preview: PolicyPreview | undefined;
+  readonly preview: RetentionPreview | undefined;
   /** The channels and credentials of the stored policy that this installation lacks. */
   readonly missing: readonly string[];
 }
@@ -120,7 +122,7 @@ async function planPolicy(
   const before = earlier ?? (appliedRules && { ...policy, retention: appliedRules });
   const removedByDefault =
     role === 'member' && knownRules === undefined
-      ? (await previewPolicy(cluster, before, policy)).removes
+      ? (await planForget(cluster, { rules: policy.retention })).decisions.filter(({ keep }) => !keep).length
       : 0;
   if (removedByDefault > 0) {
     report.warn(
@@ -139,11 +141,14 @@ async function planPolicy(
   const missing =
     earlier && hosts.every(({ settings }) => settings === undefined) ? listMissing(earlier, policy) : [];
   if (permitted.refused.length > 0) policy = permitted.policy;
+  const preview = await previewRetention(cluster, (simulated) =>
+    recordPolicy(simulated, policy, { isDelegated }),
+  );
   return {
     cluster: name,
     policy,
     isDelegated,
-    preview: await previewPolicy(cluster, before, policy),
+    preview: { ...preview, changes: before === undefined ? [] : listPolicyChanges(before, policy) },
     missing,
   };
 }
@@ -207,7 +212,7 @@ export function describePlannedPolicies(policies: readonly PlannedPolicy[]): [st
     [
       ...(preview === undefined || preview.changes.length + preview.removes === 0
         ? []
-        : formatPolicyPreview(preview)),
+        : formatRetentionPreview(preview)),
       ...(missing.length === 0
         ? []
         : [

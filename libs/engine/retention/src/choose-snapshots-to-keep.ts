@@ -18,6 +18,10 @@ import { type HistorySnapshot } from './history.ts';
 
 export type RuleName = 'last' | 'within' | Period;
 
+export function isRuleName(reason: string): reason is RuleName {
+  return ['last', 'within', ...PERIODS].includes(reason);
+}
+
 /** The longest normal delay between taking a snapshot and committing it: one day, plus clock skew. */
 const MAX_DELAY_MS = 25 * HOUR_MS;
 /** Snapshots that follow each other more closely than this are a burst. */

@@ -21,11 +21,12 @@ import {
 } from '@etcd-kloset/kloset';
 import { toRetentionPolicy } from './applied-policy.ts';
 import { readAwaitedSnapshots } from './awaited-copies.ts';
-import { type KeepReason } from './decide-needed.ts';
+import { type KeepReason, type Needed } from './decide-needed.ts';
 import { hasLabels, type HistorySnapshot, type RetentionPolicy } from './history.ts';
 import { type Incident } from './incident.ts';
 import { recordOverride } from './overrides.ts';
 import { type ClusterState, readClusterState, readNeeded, withChangeLog } from './read-history.ts';
+import { isDisputed, releaseSnapshots } from './release-snapshots.ts';
 import { findAnomaly, type RetentionAnomaly, withoutNewerEpochs } from './review.ts';
 
 export interface ForgetOptions {
@@ -69,8 +70,8 @@ export interface ForgetPlan {
   readonly revivedIds: readonly string[];
   /** The snapshots that the given rules forget although the policy keeps them. */
   readonly overruledIds: readonly string[];
-  /** The snapshots that earlier runs have forgotten. */
-  readonly expiredIds: readonly string[];
+  /** What the policy needs, regardless of the given rules. */
+  readonly needed: Needed;
   readonly incidents: readonly Incident[];
   readonly anomaly: RetentionAnomaly | undefined;
   /** Ids of unreadable records, which are kept. */
@@ -107,13 +108,9 @@ export async function planForget(cluster: Cluster, options: ForgetOptions = {}):
   const now = await cluster.store.storage.now().catch(() => new Date());
   const policy = withRoutineOption(state, toRetentionPolicy(stored, options.policy), options.routineKeys);
   const promised = await readNeeded(state, policy, now, minReplayLimitBytes);
-  // The owner decides about the snapshots of a violation.
-  const disputedIds = new Set(
-    promised.incidents.flatMap(({ kind, snapshots }) => (kind === 'forgotten' ? snapshots : [])),
-  );
   const isNeededAgain = ({ id, state }: HistorySnapshot): boolean =>
     state === 'expired' &&
-    !disputedIds.has(id) &&
+    !isDisputed(promised, id) &&
     promised.snapshots.get(id)?.some((reason) => !['held', 'policy', 'newest'].includes(reason)) === true;
   const snapshots = state.history.snapshots.flatMap((each): HistorySnapshot[] =>
     isNeededAgain(each) ? [{ ...each, state: 'listed' }] : each.state === 'listed' ? [each] : [],
@@ -172,9 +169,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions = {}):
     overruledIds: decisions.flatMap(({ snapshot: { id }, keep }) =>
       !keep && promised.snapshots.get(id)?.some(isPromise) === true ? id : [],
     ),
-    expiredIds: listIds(
-      ({ id, state }) => state === 'expired' && !revivedIds.includes(id) && !disputedIds.has(id),
-    ),
+    needed: promised,
     incidents,
     anomaly: findAnomaly(incidents),
     unreadable: listIds(({ state, isUnreadable }) => state === 'listed' && isUnreadable === true),
@@ -205,7 +200,7 @@ export async function applyForgetPlan(
       await recordOverride(cluster, { kind: 'forgotten', snapshots: [...snapshots], message });
   await recordUndoOfForgetting(cluster, revivedIds, 'retention');
   const ids = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
-  await forgetAgainstPolicy(plan, overruledIds, now, signal);
+  await forgetAgainstPolicy(plan, overruledIds, now, { skipsPolicyGrace: true, signal });
   await recordForgetting(
     cluster,
     ids.filter((id) => !overruledIds.includes(id)),
@@ -219,22 +214,16 @@ export async function applyForgetPlan(
 
 /** Forgets snapshots that the policy keeps. That releases them if the key may weaken the policy, and is a violation otherwise. */
 export async function forgetAgainstPolicy(
-  { cluster, stored, expiredIds }: Pick<ForgetPlan, 'cluster' | 'stored' | 'expiredIds'>,
+  { cluster, stored }: Pick<ForgetPlan, 'cluster' | 'stored'>,
   ids: readonly string[],
   now: Date,
-  signal?: AbortSignal,
+  options: Parameters<typeof releaseSnapshots>[3] = {},
 ): Promise<void> {
   if (ids.length === 0) return;
-  const isViolation = stored.signer === 'owner' && cluster.ring.role !== 'owner';
-  if (isViolation) await recordOverride(cluster, { kind: 'forgotten', snapshots: [...ids] });
-  // The rules would choose expired snapshots in the place of the released ones, so those are released too.
-  await recordForgetting(
-    cluster,
-    isViolation ? ids : [...new Set([...ids, ...expiredIds])],
-    'operator',
-    now,
-    signal,
-  );
+  if (stored.signer !== 'owner' || cluster.ring.role === 'owner')
+    return releaseSnapshots(cluster, ids, now, options);
+  await recordOverride(cluster, { kind: 'forgotten', snapshots: [...ids] });
+  await recordForgetting(cluster, ids, 'operator', now, options.signal);
 }
 
 async function witnessPolicyOfOlderRelease(cluster: Cluster, { history }: StoredPolicy): Promise<void> {

@@ -17,7 +17,7 @@ export {
   requireForgettable,
   unforget,
 } from './pin-or-forget-one.ts';
-export { formatPolicyPreview, type PolicyPreview, previewPolicy } from './preview-policy.ts';
+export { formatRetentionPreview, previewRetention, type RetentionPreview } from './preview.ts';
 export { prune } from './prune.ts';
 export {
   type HistoryReview,

@@ -26,9 +26,8 @@ import { type ClusterState, readClusterState, readNeeded, withChangeLog } from '
 export async function forgetSnapshot(cluster: Cluster, snapshotId: string, now = new Date()): Promise<void> {
   const state = await readClusterState(cluster);
   requireNotAlwaysKept(state, snapshotId);
-  const expiredIds = state.history.snapshots.flatMap(({ id, state }) => (state === 'expired' ? id : []));
   if (await isPromised(state, snapshotId))
-    await forgetAgainstPolicy({ cluster, stored: state.decisions.stored, expiredIds }, [snapshotId], now);
+    await forgetAgainstPolicy({ cluster, stored: state.decisions.stored }, [snapshotId], now);
   else await recordForgetting(cluster, [snapshotId], 'operator', now);
 }
 

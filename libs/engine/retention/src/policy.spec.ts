@@ -27,7 +27,7 @@ import {
 import { DECISION_ENTRY, newStore, POLICY_ENTRY, putRecord } from '@etcd-kloset/kloset/testing';
 import { forgetSnapshot, unforget, pinSnapshot } from './pin-or-forget-one.ts';
 import { extendLocks } from './locks.ts';
-import { previewPolicy } from './preview-policy.ts';
+import { previewRetention } from './preview.ts';
 import { applySettlement, planSettlement } from './settle-violations.ts';
 import { reviewHistory, listAcceptableIncidentIds } from './review.ts';
 import { prune, type RetentionPruneOptions } from './prune.ts';
@@ -174,7 +174,7 @@ describe('the stored policy', () => {
     const long = { ...POLICY, retention: { daily: 365 } };
     await recordPolicy(owner, long);
     await backUp(10, DAY);
-    expect(await previewPolicy(owner, long, POLICY)).toMatchObject({
+    expect(await previewRetention(owner, (simulated) => recordPolicy(simulated, POLICY))).toMatchObject({
       changes: [{ setting: 'retention' }],
       snapshots: 10,
       removes: 6,
@@ -347,7 +347,7 @@ describe('a weaker policy', () => {
 
   it('is corrected without an alarm, and its snapshots are listed again', async () => {
     wait(HOUR);
-    expect((await previewPolicy(owner, { ...POLICY, retention: { daily: 3 } }, LONG)).revivedIds).toEqual(
+    expect((await previewRetention(owner, (simulated) => recordPolicy(simulated, LONG))).revivedIds).toEqual(
       ids.slice(0, 7),
     );
     await recordPolicy(owner, LONG);

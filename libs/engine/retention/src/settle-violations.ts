@@ -1,4 +1,4 @@
-/* The owner's decision about all open incidents of a cluster. */
+/* The owner's decision about open incidents of a cluster. */
 import {
   type Cluster,
   confirmIncidents,
@@ -15,6 +15,7 @@ import { toRetentionPolicy } from './applied-policy.ts';
 import { type Incident } from './incident.ts';
 import { findIncidents } from './incidents.ts';
 import { readClusterState } from './read-history.ts';
+import { releaseSnapshots } from './release-snapshots.ts';
 
 export interface Settlement {
   readonly cluster: Cluster;
@@ -25,26 +26,43 @@ export interface Settlement {
   readonly forget: readonly string[];
   readonly unforget: readonly string[];
   readonly unpin: readonly string[];
-  /** The snapshots that retention has forgotten. */
-  readonly expiredIds: readonly string[];
+  /** Whether the policy is signed again, which closes every incident about its entries. */
+  readonly signsPolicy: boolean;
+}
+
+function isAboutPolicyEntry({ kind }: Incident): boolean {
+  return kind === 'unreadable' || kind === 'weakened';
 }
 
 /**
- * Plans how to close the open incidents, without changing anything. A reversal undoes what keys have done. It leaves a loss
+ * Plans how to close open incidents, without changing anything. A reversal undoes what keys have done. It leaves a loss
  * in etcd open, because only a restore undoes that.
  *
- * @throws `key.needs-owner`; StorageError
+ * @param incidentIds the other incidents stay open, with all that they hold. Default: all open incidents
+ * @throws `key.needs-owner`; `retention.inseparable-incidents`; StorageError
  */
-export async function planSettlement(cluster: Cluster, verdict: Settlement['verdict']): Promise<Settlement> {
+export async function planSettlement(
+  cluster: Cluster,
+  verdict: Settlement['verdict'],
+  incidentIds?: readonly string[],
+): Promise<Settlement> {
   if (cluster.ring.role !== 'owner')
     throw new KlosetStoreError('key.needs-owner', 'only the owner can settle a violation of the policy', {
       advice: 'Give the owner key with --key-file or --passphrase-file.',
     });
   const { history, decisions } = await readClusterState(cluster);
   const { stored } = decisions;
-  const incidents = findIncidents(history, decisions, toRetentionPolicy(stored).massDeletion).filter(
-    ({ isViolation, snapshots }) => verdict === 'agree' || isViolation || snapshots.length > 0,
-  );
+  const open = findIncidents(history, decisions, toRetentionPolicy(stored).massDeletion);
+  const incidents = open
+    .filter(({ id }) => incidentIds?.includes(id) !== false)
+    .filter(({ isViolation, snapshots }) => verdict === 'agree' || isViolation || snapshots.length > 0);
+  const unnamed = open.filter((each) => isAboutPolicyEntry(each) && !incidents.includes(each));
+  if (unnamed.length > 0 && incidents.some(({ kind }) => kind === 'unreadable'))
+    throw new KlosetStoreError(
+      'retention.inseparable-incidents',
+      `giving up an unreadable policy entry would also close ${unnamed.map(({ id }) => id).join(', ')}`,
+      { advice: 'Name these incidents too. Nothing was changed.' },
+    );
   const existingIds = new Set(history.snapshots.map(({ id }) => id));
   const listSnapshots = (...kinds: Incident['kind'][]): string[] =>
     [
@@ -52,7 +70,8 @@ export async function planSettlement(cluster: Cluster, verdict: Settlement['verd
     ].filter((id) => existingIds.has(id));
   const expiredIds = history.snapshots.flatMap(({ id, state }) => (state === 'expired' ? id : []));
   const forgottenIds = listSnapshots('forgotten').filter((id) => expiredIds.includes(id));
-  const plan = { cluster, verdict, stored, incidents, expiredIds };
+  const signsPolicy = stored.rejected.length + stored.refused.length > 0 && unnamed.length === 0;
+  const plan = { cluster, verdict, stored, incidents, signsPolicy };
   return verdict === 'agree'
     ? { ...plan, forget: forgottenIds, unforget: [], unpin: listSnapshots('unpinned') }
     : { ...plan, forget: listSnapshots('wrong-time', 'new-cluster'), unforget: forgottenIds, unpin: [] };
@@ -60,20 +79,14 @@ export async function planSettlement(cluster: Cluster, verdict: Settlement['verd
 
 /** What a key has done since the plan was made stays open. @throws StorageError */
 export async function applySettlement(
-  { cluster, verdict, stored, incidents, forget, unforget, unpin, expiredIds }: Settlement,
+  { cluster, verdict, stored, incidents, forget, unforget, unpin, signsPolicy }: Settlement,
   options?: PruneWaitOptions,
 ): Promise<void> {
   await recordUndoOfForgetting(cluster, unforget);
-  // The rules would choose expired snapshots in the place of the released ones, so those are released too.
-  await recordForgetting(
-    cluster,
-    verdict === 'agree' && forget.length > 0 ? expiredIds : forget,
-    'operator',
-    new Date(),
-  );
+  if (verdict === 'agree' && forget.length > 0) await releaseSnapshots(cluster, forget, new Date());
+  else await recordForgetting(cluster, forget, 'operator', new Date());
   for (const id of unpin) await unpinSnapshot(cluster, id);
-  if (stored.rejected.length + stored.refused.length > 0)
-    await signPolicyAgain(cluster, stored, { dropsWeakerLayers: true });
+  if (signsPolicy) await signPolicyAgain(cluster, stored, { dropsWeakerLayers: true });
   await confirmIncidents(
     cluster,
     incidents.map(({ id }) => id),

@@ -49,6 +49,8 @@ export type StoreErrorCode =
   | 'retention.too-many'
   /** Retention holds earlier restore points, because the time of a snapshot is not plausible. */
   | 'retention.wrong-time'
+  /** The named incidents can only be closed together with others that were not named. */
+  | 'retention.inseparable-incidents'
   /** Prune stopped, because the store has objects that this release does not recognize. */
   | 'prune.unknown-names'
   /** Prune stopped, because it cannot read which objects a snapshot needs. */

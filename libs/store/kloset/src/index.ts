@@ -439,6 +439,7 @@ export {
 } from './locks/object-locks.ts';
 export { type PrunedCluster } from './prune/prune-run.ts';
 export { withMarkersBufferedIfFull, isStoreFull } from './markers/deferred-markers.ts';
+export { withSimulatedWrites } from './store/simulated-writes.ts';
 export { withSharedChangeLogReads } from './prune/shared-change-log.ts';
 export { type DeferredDeletions } from './prune/object-deleter.ts';
 export { planRepair } from './repair/plan-repair.ts';
