@@ -75,7 +75,10 @@ async function bench(): Promise<void> {
     ['snapshots, warm cache', () => listSnapshots(clusters)],
     [
       'preview of forget, warm cache',
-      () => Promise.all(clusters.map((cluster) => planForget(cluster, { rules: RULES }))),
+      () =>
+        Promise.all(
+          clusters.map((cluster) => planForget(cluster, { overrides: { option: { retention: RULES } } })),
+        ),
     ],
     ['prune with nothing to do, warm cache', () => prune(far, ring)],
     ['check without data', () => checkStore(far, { ring, note: false, reads: 'none' })],

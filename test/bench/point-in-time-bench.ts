@@ -115,7 +115,10 @@ async function choosePoints({ weeks, hourStarts }: Stores): Promise<RestorePoint
 async function compareStoreSizes(): Promise<void> {
   const cluster = await openCluster(inFolder('minutes'));
   const sizeOf = async (store: string, minReplayLimitBytes?: number): Promise<number> => {
-    const { decisions } = await planForget(cluster, { rules: { last: 1 }, minReplayLimitBytes });
+    const { decisions } = await planForget(cluster, {
+      overrides: { option: { retention: { last: 1 } } },
+      minReplayLimitBytes,
+    });
     const kept = decisions.filter(({ keep }) => keep);
     const records = await Promise.all(
       kept.map(({ snapshot }) => readRecordWithoutDecrypting(cluster, snapshot.id)),

@@ -139,10 +139,13 @@ function isDatedUpTo(object: string, timeMs: number): boolean {
 async function pruneCopy(source: string, target: string): Promise<void> {
   linkStore(source, target, () => true);
   const cluster = await openCluster(target);
-  await applyForgetPlan(await planForget(cluster, { rules: { last: 1 } }));
+  await applyForgetPlan(await planForget(cluster, { overrides: { option: { retention: { last: 1 } } } }));
   for (const hoursLater of [0, 3]) {
     const now = (): Date => new Date(Date.now() + hoursLater * HOUR_MS);
     const storage = { ...cluster.store.storage, now: () => Promise.resolve(now()) };
-    await prune({ ...cluster.store, storage }, cluster.ring, { now, keepChangeLogMs: 30 * DAY_MS });
+    await prune({ ...cluster.store, storage }, cluster.ring, {
+      now,
+      overrides: { option: { recoveryWindowMs: 30 * DAY_MS } },
+    });
   }
 }

@@ -117,7 +117,7 @@ async function execute(world: World, event: HistoryEvent): Promise<unknown> {
       return expectWindowKept(world, store, Infinity, async () =>
         applyForgetPlan(
           await planForget(store.cluster(), {
-            rules: { last: event.last },
+            overrides: { option: { retention: { last: event.last } } },
             minReplayLimitBytes: world.minReplayLimitBytes,
           }),
         ),
@@ -126,7 +126,9 @@ async function execute(world: World, event: HistoryEvent): Promise<unknown> {
     case 'prune': {
       const [store, keepChangeLogMs] = [world.stores[event.store], event.keepSeconds * 1000];
       return expectWindowKept(world, store, keepChangeLogMs, () =>
-        prune(store.store, store.keys.owner, { keepChangeLogMs }),
+        prune(store.store, store.keys.owner, {
+          overrides: { option: { recoveryWindowMs: keepChangeLogMs } },
+        }),
       );
     }
     case 'policy set':

@@ -15,6 +15,7 @@ import {
   listClusterIds,
   type PrunedCluster,
   requireCurrentMaintenanceKey,
+  resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
 import {
   type Boot,
@@ -22,7 +23,7 @@ import {
   planRetention,
   type RegisteredCluster,
   recordConfiguredPolicy,
-  selectAppliedPolicy,
+  toConfiguredOverrides,
 } from '@etcd-kloset/platform';
 import { type Executor, readTaskSchedule, runPruneTask, runRetentionTask } from '@etcd-kloset/tasks';
 import { type ForgetPlan, type RetentionAnomaly } from '@etcd-kloset/retention';
@@ -100,8 +101,7 @@ export async function applyRetentionAndPrune(
     {
       clusterIds: dueClusterIds,
       skipsPolicyGrace: isStoreFull,
-      choosePolicy: (id, stored) =>
-        selectAppliedPolicy(config, store, definitionsByClusterId.get(id), stored),
+      overrides: (id, stored) => toConfiguredOverrides(config, store, definitionsByClusterId.get(id), stored),
       signal,
     },
     (sentence) => context.log.warn(sentence, { store }),
@@ -166,7 +166,9 @@ async function applyRetention(
       const storedDefinition = await registry.getFromStore(name);
       if (
         !isDeepStrictEqual(
-          selectAppliedPolicy(config, store, storedDefinition, rulesAndForgetPlan.plan.stored).retention,
+          resolveClusterPolicy(cluster, rulesAndForgetPlan.plan.stored, (_, stored) =>
+            toConfiguredOverrides(config, store, storedDefinition, stored),
+          ).policy.retention,
           rulesAndForgetPlan.rules,
         )
       )

@@ -91,7 +91,7 @@ const works: Readonly<Record<string, () => Promise<void>>> = {
         cluster,
         (await reviewHistory(cluster)).incidents.map(({ id }) => id),
       );
-      await applyForgetPlan(await planForget(cluster, { rules: { last: 4 } }));
+      await applyForgetPlan(await planForget(cluster, { overrides: { option: { retention: { last: 4 } } } }));
       for (const { stopped, freed } of (await prune(store, ring)).clusters) {
         if (freed.objects > 0) console.log(`freed ${freed.objects}`);
         if (stopped !== undefined) throw stopped;

@@ -117,7 +117,10 @@ export function forgetByRules(two: TwoStores, at: Place, rules: RetentionRules):
           cluster,
           incidents.map(({ id }) => id),
         );
-      for (const id of await applyForgetPlan(await planForget(cluster, { rules }), two.clock.now)) {
+      for (const id of await applyForgetPlan(
+        await planForget(cluster, { overrides: { option: { retention: rules } } }),
+        two.clock.now,
+      )) {
         const known = two.sides[at].snapshots.get(id)!;
         assertInvariant(!isAlone || !known.isPinned, `${id} was forgotten although it is pinned`);
         known.isForgotten = true;

@@ -118,7 +118,7 @@ async function readHealth({ store, keys }: SimulatedStore) {
   } = await readStoreStatus(store, keys.writer, {
     cluster: CLUSTER_NAME,
     now: new Date(),
-    ...POLICY,
+    overrides: { option: POLICY },
   });
   return state!.health;
 }

@@ -143,7 +143,7 @@ async function forgetHistory({ script, cluster, snapshotIds }: Host): Promise<vo
 }
 
 function pruneWholeChangeLog({ cluster: { store, ring } }: Host): Promise<unknown> {
-  return prune(store, ring, { keepChangeLogMs: 0 });
+  return prune(store, ring, { overrides: { option: { recoveryWindowMs: 0 } } });
 }
 
 function findPolicyObject({ script }: Host): string {

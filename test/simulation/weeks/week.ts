@@ -154,7 +154,7 @@ export class Week {
     return this.#world.instantly(async () => {
       const { problemList } = await readStoreStatus(primary.store, primary.keys.writer, {
         now: new Date(),
-        routineDeletions: ROUTINE_DELETIONS,
+        overrides: { option: { massDeletion: ROUTINE_DELETIONS } },
       });
       const alarms = problemList.problems.filter(({ code }) => /^(?:etcd|name|policy)\./.test(code));
       deepStrictEqual(

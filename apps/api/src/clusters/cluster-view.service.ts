@@ -2,7 +2,7 @@ import { type RedisHandle } from '@etcd-kloset/jobs/internal';
 import {
   type Boot,
   BOOT,
-  findConfiguredPolicy,
+  toConfiguredOverrides,
   hasRole,
   type Principal,
   type RegisteredCluster,
@@ -32,6 +32,7 @@ import {
   isAwaitingFirstBackup,
   type ProblemList,
   toHealthDocument,
+  resolveEvidencePolicy,
 } from '@etcd-kloset/health';
 
 const MASS_DELETION_SHOWN_MS = 24 * 3_600_000;
@@ -99,12 +100,12 @@ export class ClusterViewService {
     const { reading } = this.readings.get(cluster);
     const { newest, newestVerified, verifiedUpTo, protectedUntil, lastDrill, lastLoggedDeletion } =
       reading?.stored ?? {};
-    const { policy: recorded, ownerPolicy: owner } = reading?.stored ?? {};
-    const policy = recorded && {
-      ...(findConfiguredPolicy(this.boot.config, cluster.store, cluster, { policy: recorded, owner }) ??
-        recorded),
-      channels: recorded.channels,
-    };
+    const policy =
+      reading?.stored.policy &&
+      resolveEvidencePolicy(
+        reading.stored,
+        toConfiguredOverrides(this.boot.config, cluster.store, cluster, { policy: reading.stored.policy }),
+      ).policy;
     const { rpoMs } = evidence.policy;
     const [nextRun] = listNextRuns(cluster, now, 1);
     const lastFailure = await this.#readFailureSinceLastSnapshot(cluster, newest);

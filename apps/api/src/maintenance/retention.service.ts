@@ -1,10 +1,11 @@
-import { clusterByName } from '@etcd-kloset/kloset';
+import { clusterByName, KEEP_ALL } from '@etcd-kloset/kloset';
 import {
   BOOT,
   type Boot,
   type Principal,
   type RegisteredCluster,
   planRetention,
+  toConfiguredOverrides,
 } from '@etcd-kloset/platform';
 import { planForget } from '@etcd-kloset/retention';
 import { Inject, Injectable } from '@nestjs/common';
@@ -77,7 +78,12 @@ export class RetentionService {
     const configuredRulesAndPlan = await planRetention({ config, stores }, store, cluster, definition);
     const forgetPlan =
       configuredRulesAndPlan?.plan ??
-      (await planForget(cluster, { rules: { last: -1 }, routineKeys: config.stores[store]?.massDeletion }));
+      (await planForget(cluster, {
+        overrides: (_, stored) => ({
+          ...toConfiguredOverrides(config, store, definition, stored),
+          option: { retention: KEEP_ALL },
+        }),
+      }));
     const decisionsNewestFirst = forgetPlan.decisions
       .map(({ snapshot: { id, time, revision, proof }, keep, reasons }) => ({
         id,

@@ -5,7 +5,7 @@ import {
   toClusterEvidence,
 } from '@etcd-kloset/health';
 import { deleteFailedBackup, type RedisHandle, toRedisError } from '@etcd-kloset/jobs/internal';
-import { type Cluster, clusterByName, findNewestSnapshot } from '@etcd-kloset/kloset';
+import { type Cluster, clusterByName, findNewestSnapshot, type PolicyOverrides } from '@etcd-kloset/kloset';
 import {
   backsItselfUp,
   BOOT,
@@ -76,10 +76,9 @@ export class ClusterEvidenceService {
     const { name, store } = cluster;
     const { reading, error } = this.readings.get(cluster);
     const { stored = NOTHING_STORED, checkedAt = now } = reading ?? {};
-    const rpoSeconds = this.#chooseRpoSeconds(cluster);
     const evidence = toClusterEvidence(name, store, stored, {
       now: checkedAt,
-      rpoMs: rpoSeconds && rpoSeconds * 1000,
+      overrides: this.#toRpoOverride(cluster),
       registeredAt: this.#hasLostBackups(cluster, now)
         ? undefined
         : (stored.firstBackupAt ?? now.toISOString()),
@@ -115,11 +114,15 @@ export class ClusterEvidenceService {
     return stored?.bytes === 0 && (cluster.origin === 'discovered' || stored.policy !== undefined);
   }
 
-  /** Returns the configured RPO, unless the owner has signed a tighter one. */
-  #chooseRpoSeconds(cluster: RegisteredCluster): number | undefined {
-    const configuredSeconds = getEffectiveRpoSeconds(cluster);
-    const ownerRpoMs = this.readings.get(cluster).reading?.stored.ownerPolicy?.rpoMs ?? Infinity;
-    return configuredSeconds && Math.min(configuredSeconds, ownerRpoMs / 1000);
+  /** The services derive their stored policy from the definition, so a changed or removed RPO applies before it is recorded. */
+  #toRpoOverride(cluster: RegisteredCluster): PolicyOverrides | undefined {
+    const seconds = getEffectiveRpoSeconds(cluster);
+    const { policy, ownerPolicy } = this.readings.get(cluster).reading?.stored ?? {};
+    const isRemovable =
+      !backsItselfUp(cluster) && policy?.managedBy === 'services' && ownerPolicy?.rpoMs === undefined;
+    return seconds !== undefined || isRemovable
+      ? { configuration: { rpoMs: seconds && seconds * 1000 } }
+      : undefined;
   }
 
   async #addLiveFacts(
@@ -128,12 +131,11 @@ export class ClusterEvidenceService {
     now: Date,
   ): Promise<ClusterEvidence> {
     const { name, store, followSeconds } = cluster;
-    const { newest, restorable, policy, ownerPolicy } = this.readings.get(cluster).reading?.stored ?? {};
+    const { newest, restorable, policy } = this.readings.get(cluster).reading?.stored ?? {};
     const lastRuns = await this.runHistory.readCached(store);
     const record = this.#lastKnownRegistrations.get(name);
-    // The services derive their stored policy from the definition, so a changed definition applies before it is recorded.
     const isOwnPolicy = policy?.managedBy === 'services';
-    const rpoSeconds = this.#chooseRpoSeconds(cluster);
+    const rpoSeconds = evidence.policy.rpoMs && evidence.policy.rpoMs / 1000;
     const takenAtMs = restorable && Date.parse(restorable.time);
     const indexedCluster = findIndexedCluster(this.storeIndex.get(store)!.clustersByFolder, name);
     // Also recognize a previous BackupTarget's snapshot by its labels. `inheritedSnapshot` can miss it: the backup can
@@ -152,8 +154,7 @@ export class ClusterEvidenceService {
       ...evidence,
       policy: {
         ...evidence.policy,
-        ...(((isOwnPolicy && ownerPolicy?.rpoMs === undefined) || rpoSeconds !== undefined) && {
-          rpoMs: rpoSeconds && rpoSeconds * 1000,
+        ...(this.#toRpoOverride(cluster) !== undefined && {
           warnAgeMs:
             rpoSeconds &&
             takenAtMs &&

@@ -160,7 +160,7 @@ export class ReadingsService {
         Math.min(+now - RESULTS_MS, +(reading?.checkedAt ?? now) - JOURNAL_TOLERANCE_MS),
       ),
       now,
-      massDeletion: opened.config.massDeletion,
+      overrides: { defaults: { massDeletion: opened.config.massDeletion } },
     });
     this.onJournalListed?.(place, cluster, journal);
     const [incomplete] = updated.stored.incomplete;

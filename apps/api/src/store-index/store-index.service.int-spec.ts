@@ -116,7 +116,7 @@ await describeWith(requireRedis(), 'the store index', (program) => {
     expect([...storeIndex.get('main')!.clustersByFolder.values()][0]!.newest.size).toBe(NEWEST_KEPT);
 
     await store.asOwner('a', async (cluster) =>
-      applyForgetPlan(await planForget(cluster, { rules: { last: 3 } })),
+      applyForgetPlan(await planForget(cluster, { overrides: { option: { retention: { last: 3 } } } })),
     );
     await reportChangedCluster(redis, 'main', 'a');
     await indexRefresh.readReportedChanges({});

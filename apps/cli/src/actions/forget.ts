@@ -30,13 +30,13 @@ import { formatTime, formatCountWithNoun } from '../output/format.ts';
 import { KEEP_REASONS } from '../output/keep-reasons.ts';
 import { noteFurtherRemovals } from '../output/retention-preview.ts';
 import { formatTable } from '../output/table.ts';
-import { toRoutineDeletions } from '../store/routine-deletions.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { type PruneDocument, runPrune } from './prune.ts';
 import { formatLabels } from './snapshots.ts';
 import { parseRetentionRules } from '../store/retention-rules.ts';
+import { toPolicyOverrides } from '../store/policy-overrides.ts';
 
 type ForgetInvocation = Invocation<typeof forgetOptions>;
 
@@ -88,7 +88,7 @@ function warnAboutProtectedSnapshots(ids: readonly string[], report: ForgetInvoc
 }
 
 async function forgetById(
-  { options, arguments: snapshotReferences, report, signal }: ForgetInvocation,
+  { options, sourceOf, arguments: snapshotReferences, report, signal }: ForgetInvocation,
   store: Store,
   ring: KeyRing,
 ): Promise<ExitCode> {
@@ -119,7 +119,9 @@ async function forgetById(
     ? []
     : new Map(foundSnapshots.map((each) => [each.cluster.id, each.cluster])).values())
     if (warnAboutViolations((await reviewHistory(cluster)).incidents, report)) isViolated = true;
-  const pruneResult = isUndo ? undefined : await pruneIfRequested(options, store, ring, report, signal);
+  const pruneResult = isUndo
+    ? undefined
+    : await pruneIfRequested({ options, sourceOf }, store, ring, report, signal);
   // --json: with snapshot ids
   report.done(
     {
@@ -145,7 +147,7 @@ function formatForgetVerb(isUndo: boolean, dryRun: boolean): string {
 }
 
 async function forgetByRules(
-  { options, report, signal }: ForgetInvocation,
+  { options, sourceOf, report, signal }: ForgetInvocation,
   store: Store,
   ring: KeyRing,
   rules: RetentionRules | undefined,
@@ -155,13 +157,7 @@ async function forgetByRules(
   const clusters = await selectClusters(store, ring, options.cluster);
   if (rules === undefined) await requireStoredPolicy(clusters);
   for (const cluster of clusters) {
-    const forgetOptions = {
-      rules,
-      snapshotIntervalMs: options.backupInterval,
-      labels,
-      signal,
-      routineKeys: toRoutineDeletions(options),
-    };
+    const forgetOptions = { overrides: toPolicyOverrides({ options, sourceOf }), labels, signal };
     const initialPlan = await planForget(cluster, forgetOptions);
     const ids = options.accept === true ? listAcceptableIncidentIds(cluster, initialPlan.incidents) : [];
     if (ids.length > 0 && options.dryRun !== true) await confirmIncidents(cluster, ids);
@@ -194,7 +190,7 @@ async function forgetByRules(
     const { incidents } = overrulesOwner ? await reviewHistory(plan.cluster) : plan;
     if (warnAboutViolations(incidents, report)) isViolated = true;
   }
-  const pruneResult = await pruneIfRequested(options, store, ring, report, signal);
+  const pruneResult = await pruneIfRequested({ options, sourceOf }, store, ring, report, signal);
   // --json: with --keep options
   report.answer(
     {
@@ -214,17 +210,21 @@ async function forgetByRules(
 }
 
 async function pruneIfRequested(
-  { prune, ...options }: ForgetInvocation['options'],
+  { options, sourceOf }: Pick<ForgetInvocation, 'options' | 'sourceOf'>,
   store: Store,
   ring: KeyRing,
   report: ForgetInvocation['report'],
   signal: ForgetInvocation['signal'],
 ): Promise<{ document: PruneDocument; lines: readonly string[]; exitCode: ExitCode } | undefined> {
-  if (prune !== true) return undefined;
+  if (options.prune !== true) return undefined;
   return runPrune(
     store,
     ring,
-    { ...options, skipsPolicyGrace: parseRetentionRules(options) !== undefined },
+    {
+      ...options,
+      overrides: toPolicyOverrides({ options, sourceOf }),
+      skipsPolicyGrace: parseRetentionRules(options) !== undefined,
+    },
     report,
     signal,
   );

@@ -1,6 +1,5 @@
 import {
   describeLongerLock,
-  getPolicyLock,
   type KeyRing,
   readPolicy,
   resolveClusterFolder,
@@ -9,6 +8,7 @@ import {
   type CountedNames,
   openStore,
   type Store,
+  resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
 import { readBucketLockDays, runLockTask } from '@etcd-kloset/tasks';
 import { summarizeObjectLocks } from '@etcd-kloset/retention';
@@ -20,6 +20,7 @@ import { openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { UsageError } from '../usage-error.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
+import { readRetentionVariables } from '../store/policy-overrides.ts';
 
 export const locksList: Action<typeof locksListOptions> = async ({
   options,
@@ -33,7 +34,12 @@ export const locksList: Action<typeof locksListOptions> = async ({
     const keyOpeningContext = { given: options, sourceOf, environment, report, signal };
     const ring = await openGivenKeyIfAny(store, 'read', keyOpeningContext);
     const cluster = options.cluster && (await resolveClusterFolder(storage, options.cluster, ring));
-    const lockSummary = await summarizeObjectLocks(store, { cluster, ring, signal });
+    const lockSummary = await summarizeObjectLocks(store, {
+      cluster,
+      ring,
+      overrides: readRetentionVariables(environment),
+      signal,
+    });
     const advice =
       lockSummary.unlocked.count === 0
         ? []
@@ -49,7 +55,7 @@ async function hasLockPeriod(store: Store, ring: KeyRing | undefined, clusterId?
   if (store.storage.lock?.requestedTerms !== undefined) return true;
   const clusters = ring === undefined ? [] : await selectClusters(store, ring);
   for (const cluster of clusters.filter(({ id }) => id === (clusterId ?? id)))
-    if (getPolicyLock(await readPolicy(cluster)) === undefined) return false;
+    if (resolveClusterPolicy(cluster, await readPolicy(cluster)).policy.lock === undefined) return false;
   return clusters.length > 0;
 }
 
@@ -84,6 +90,7 @@ export const locksExtend: Action<typeof locksExtendOptions> = async ({
       store,
       {
         days: options.days,
+        overrides: readRetentionVariables(environment),
         getDefaultDays: () => requireBucketLockDays(store, signal),
         async allowsLongerLock(days, policyDays) {
           if (options.days === undefined && options.yes !== true) {

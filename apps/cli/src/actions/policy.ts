@@ -13,8 +13,11 @@ import {
   requireKnownClusterName,
   selectClusters,
   type Store,
-  withRoutineDeletions,
   listWitnessedPolicyIds,
+  type EffectivePolicy,
+  type PolicySource,
+  withPolicyValues,
+  resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
 import {
   applySettlement,
@@ -33,12 +36,9 @@ import type { policySetOptions, policySettleOptions, policyShowOptions } from '.
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { formatCountWithNoun, formatTime } from '../output/format.ts';
 import { formatPreview } from '../output/retention-preview.ts';
-import { parseRetentionRules } from '../store/retention-rules.ts';
-import { toRoutineDeletions } from '../store/routine-deletions.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
-import { DURATION_ROWS } from '@etcd-kloset/kloset/policy-settings';
-import type { policyDurationOptions } from '../options/policy-options.ts';
+import { readPolicyVariables, toPolicyValues } from '../store/policy-overrides.ts';
 
 interface NamedCluster {
   readonly cluster: Cluster;
@@ -62,16 +62,21 @@ async function findOneCluster(store: Store, ring: KeyRing, name: string | undefi
 
 export const showPolicy: Action<typeof policyShowOptions> = (invocation) =>
   withStore<ExitCode>(invocation, 'read', async (store, ring) => {
-    const { options, report } = invocation;
+    const { options, environment, report } = invocation;
+    const overrides = readPolicyVariables(environment);
     const reviews: (HistoryReview & { name: string })[] = [];
-    for (const { cluster, name } of await findClusters(store, ring, options.cluster))
-      reviews.push({ ...(await reviewHistory(cluster)), name });
+    for (const { cluster, name } of await findClusters(store, ring, options.cluster)) {
+      // A variable that silences an alert must not hide a hold that retention still honours.
+      const review = await reviewHistory(cluster);
+      reviews.push({ ...review, effective: resolveClusterPolicy(cluster, review.stored, overrides), name });
+    }
     report.answer(
       {
-        clusters: reviews.map(({ name, stored, incidents }) => ({
+        clusters: reviews.map(({ name, stored, effective, incidents }) => ({
           cluster: name,
           policy: stored.policy ?? null,
           signer: stored.signer ?? null,
+          effective: listEffectiveSettings(effective),
           violations: incidents.filter(({ isViolation }) => isViolation).map(toIncidentDocument),
           holds: incidents.filter(({ isViolation }) => !isViolation).map(toIncidentDocument),
         })),
@@ -91,25 +96,48 @@ function toIncidentDocument({ kind, time, message, snapshots }: Incident) {
   };
 }
 
+const SOURCE_NAMES: Readonly<Record<PolicySource, string>> = {
+  owner: 'owner key',
+  keeper: 'maintenance key',
+  writer: 'writer key',
+  default: 'default',
+  configuration: 'services',
+  variable: 'variable',
+  option: 'option',
+  host: 'setup.json',
+  address: 'store address',
+};
+
+function listEffectiveSettings({ policy, findSource }: EffectivePolicy) {
+  return describePolicy(policy)
+    .filter(([, value]) => value !== 'none')
+    .map(([setting, value, name]) => ({ setting, value, source: findSource(name) }));
+}
+
 function formatReview(
   name: string,
-  { stored: { policy, signer, history }, incidents }: HistoryReview,
+  { stored: { policy, signer, history }, effective, incidents }: HistoryReview,
 ): string {
-  const lines =
+  const heading =
     policy === undefined
-      ? [`${name} has no policy. Store one with \`etcd-kloset policy set\`.`]
-      : [
-          `${name}: recorded ${formatTime(history.at(-1)!.time.toISOString())}; weakening it needs ${KEY_NAMES[signer!]}`,
-          formatSettings(policy),
-        ];
+      ? `${name} has no policy. Store one with \`etcd-kloset policy set\`.`
+      : `${name}: recorded ${formatTime(history.at(-1)!.time.toISOString())}; weakening it needs ${KEY_NAMES[signer!]}`;
   return [
-    ...lines,
+    heading,
+    formatFields(
+      listEffectiveSettings(effective).map(({ setting, value, source }) => [
+        setting,
+        `${value}  [${SOURCE_NAMES[source]}]`,
+      ]),
+    ),
     ...incidents.map(({ message, isViolation }) => `${isViolation ? 'VIOLATION' : 'HOLD'}: ${message}`),
   ].join('\n');
 }
 
 function formatSettings(policy: ProtectionPolicy): string {
-  return formatFields(describePolicy(policy).filter(([, text]) => text !== 'none'));
+  return formatFields(
+    describePolicy(policy).map(([label, text]) => [label, text === 'none' ? undefined : text]),
+  );
 }
 
 export const setPolicy: Action<typeof policySetOptions> = (invocation) =>
@@ -185,22 +213,13 @@ function applyOptions(
   base: ProtectionPolicy,
   options: Invocation<typeof policySetOptions>['options'],
 ): ProtectionPolicy {
-  const durations = DURATION_ROWS.flatMap(([name, { option }]) => {
-    const given = options[option as keyof typeof policyDurationOptions];
-    return given === undefined ? [] : [[name, given === Infinity ? undefined : given] as const];
-  });
-  const rules = parseRetentionRules(options);
-  if (rules === undefined && options.timeZone !== undefined)
+  const values = toPolicyValues(options);
+  if (values.retention === undefined && options.timeZone !== undefined)
     throw new UsageError(
       '--time-zone is part of the retention rules.',
       'Give it together with all --keep options.',
     );
-  return {
-    ...base,
-    retention: rules ?? base.retention,
-    ...Object.fromEntries(durations),
-    massDeletion: withRoutineDeletions(base.massDeletion, toRoutineDeletions(options)),
-  };
+  return withPolicyValues(base, values);
 }
 
 export const agreeToViolations: Action<typeof policySettleOptions> = (invocation) =>

@@ -5,6 +5,7 @@ import {
   requireKnownClusterName,
   type Store,
   type DeferredDeletions,
+  type PolicyOverrides,
 } from '@etcd-kloset/kloset';
 import { runPruneTask } from '@etcd-kloset/tasks';
 import type { Action, ExitCode } from '../commands/command.ts';
@@ -12,15 +13,20 @@ import type { pruneOptions } from '../commands/forget.ts';
 import { formatBytes, formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatPruneReasons } from '../output/keep-reasons.ts';
 import { type Report } from '../output/report.ts';
-import { toRoutineDeletions } from '../store/routine-deletions.ts';
 import { withStore } from '../store/with-store.ts';
-import { type OptionValues } from '../options/option.ts';
+import { toPolicyOverrides } from '../store/policy-overrides.ts';
 
 export const prune: Action<typeof pruneOptions> = async (invocation) => {
   const { options, report } = invocation;
   return withStore(invocation, 'keep', async (store, ring) => {
     await requireKnownClusterName(store, ring, options.cluster);
-    const { document, lines, exitCode } = await runPrune(store, ring, options, report, invocation.signal);
+    const { document, lines, exitCode } = await runPrune(
+      store,
+      ring,
+      { ...options, overrides: toPolicyOverrides(invocation) },
+      report,
+      invocation.signal,
+    );
     report.answer(document, () => lines.join('\n'));
     return exitCode;
   });
@@ -35,27 +41,21 @@ export async function runPrune(
   {
     cluster,
     dryRun,
-    keepChangeLog: keepChangeLogMs,
+    overrides,
     skipsPolicyGrace,
-    ...routineOptions
-  }: Pick<
-    OptionValues<typeof pruneOptions>,
-    'cluster' | 'dryRun' | 'keepChangeLog' | 'ignoreNamespace' | 'ignorePrefix'
-  > & { readonly skipsPolicyGrace?: boolean },
+  }: {
+    readonly cluster: string | undefined;
+    readonly dryRun: boolean | undefined;
+    readonly overrides: PolicyOverrides;
+    readonly skipsPolicyGrace?: boolean;
+  },
   report: Report,
   signal?: AbortSignal,
 ) {
   const { clusters } = await runPruneTask(
     store,
     ring,
-    {
-      cluster,
-      dryRun,
-      keepChangeLogMs,
-      skipsPolicyGrace,
-      routineKeys: toRoutineDeletions(routineOptions),
-      signal,
-    },
+    { cluster, dryRun, overrides, skipsPolicyGrace, signal },
     report.warn,
   );
   const namedClusters = await listClusters(store, ring);

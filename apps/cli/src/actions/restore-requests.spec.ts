@@ -160,7 +160,11 @@ describe('the requests for a change log with an interval of one second', () => {
   it('are few for the list of restore points and for the status', async () => {
     for (const read of [
       () => readRestorePoints(cluster),
-      () => readStoreStatus(cluster.store, cluster.ring, { now: clock.now, rpoMs: HOUR_MS }),
+      () =>
+        readStoreStatus(cluster.store, cluster.ring, {
+          now: clock.now,
+          overrides: { option: { rpoMs: HOUR_MS } },
+        }),
     ]) {
       storage.requests.length = 0;
       await read();
@@ -170,7 +174,10 @@ describe('the requests for a change log with an interval of one second', () => {
 
   it('are few for a restore after the segments were merged', async () => {
     for (const _round of [1, 2]) {
-      await prune(cluster.store, cluster.ring, { now: () => clock.now, keepChangeLogMs: 30 * 24 * HOUR_MS });
+      await prune(cluster.store, cluster.ring, {
+        now: () => clock.now,
+        overrides: { option: { recoveryWindowMs: 30 * 24 * HOUR_MS } },
+      });
       clock.now = new Date(+clock.now + HOUR_MS);
     }
     expect((await listSegmentObjects(cluster)).length).toBeLessThan(HOURS + 200);

@@ -23,13 +23,12 @@ import { type ResolvedOptions, resolveOptions } from '../options/resolve-options
 import { keyOptions } from '../options/shared-options.ts';
 import { requireClusterName } from '../store/cluster-name.ts';
 import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
-import { parseRetentionRules } from '../store/retention-rules.ts';
-import { toRoutineDeletions } from '../store/routine-deletions.ts';
 import { toStatusPolicy } from '../store/status-policy.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { createStageTimer, reportBackupResult } from './backup-result.ts';
 import { takeSnapshot } from './backup.ts';
+import { readRetentionVariables, toPolicyOverrides } from '../store/policy-overrides.ts';
 
 type UnitInvocation = Invocation<typeof runUnitOptions>;
 
@@ -64,7 +63,7 @@ export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
       attachRoot: options.attachRoot,
       spoolFolder: options.spoolDir,
     },
-    readStatusOptions: (now) => toStatusPolicy(options, now),
+    readStatusOptions: (now) => toStatusPolicy(options.cluster, toPolicyOverrides(invocation), now),
     readMaintenanceOptions: () => readMaintenanceOptions(invocation),
     readEtcdConnection: () => buildEtcdConnectionSettings(invocation),
     async renewKeys() {
@@ -134,11 +133,8 @@ function readMaintenanceOptions(invocation: UnitInvocation): MaintenanceOptions 
   const forget = readVariables(invocation, forgetOptions).values;
   const { etcd, etcdutl, probe, probeTimeout, tempDir } = readVariables(invocation, drillOptions).values;
   return {
-    rules: parseRetentionRules(forget),
+    overrides: readRetentionVariables(invocation.environment),
     labels: Object.fromEntries(forget.label),
-    snapshotIntervalMs: forget.backupInterval,
-    routineKeys: toRoutineDeletions(forget),
-    keepChangeLogMs: forget.keepChangeLog,
     dryRun: forget.dryRun === true,
     lockDays: readVariables(invocation, locksExtendOptions).values.days,
     readData: readVariables(invocation, checkOptions).values.readData === true,

@@ -54,9 +54,8 @@ const list: ProblemList = {
 
 describe('the file for node_exporter', () => {
   it("has each cluster's available metrics, and the time at which it was written", () => {
-    const text = formatPrometheusMetrics({ clusters: [well, none], problemList: list }, 's3://b/etcd', {
-      rpoMs: 7_200_000,
-    });
+    const clusters = [well, none].map((each) => ({ ...each, rpoMs: 7_200_000 }));
+    const text = formatPrometheusMetrics({ clusters, problemList: list }, 's3://b/etcd');
     const at = (cluster: string): string => `{cluster="${cluster}",store="s3://b/etcd"}`;
     const best = at('the \\"best\\"\\\\one');
     expect(text.split('\n').filter((line) => !line.startsWith('#'))).toEqual([

@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto';
 import { chmod, rename, rm, writeFile } from 'node:fs/promises';
 import {
   type ClusterState,
-  type HealthPolicy,
   hasNoRestoreBlockingProblem,
   listProblemMetricSamples,
   type ProblemList,
@@ -14,11 +13,7 @@ import { CliError } from '../cli-error.ts';
 interface Metric {
   readonly name: string;
   readonly help: string;
-  readonly readClusterValue: (
-    state: ClusterState,
-    policy: HealthPolicy,
-    list: ProblemList,
-  ) => number | boolean | undefined;
+  readonly readClusterValue: (state: ClusterState, list: ProblemList) => number | boolean | undefined;
 }
 
 const toUnixSeconds = (time: string | undefined): number | undefined =>
@@ -32,7 +27,7 @@ const METRICS: readonly Metric[] = [
   {
     name: 'kloset_cluster_restorable',
     help: '0 when the name of the cluster is ambiguous, or when its newest backups or its change log cannot be restored, 1 otherwise.',
-    readClusterValue: ({ newest, cluster }, _, problemList) =>
+    readClusterValue: ({ newest, cluster }, problemList) =>
       newest && hasNoRestoreBlockingProblem(problemList, cluster),
   },
   {
@@ -48,7 +43,7 @@ const METRICS: readonly Metric[] = [
   {
     name: 'kloset_backup_objective_seconds',
     help: 'The age that the newest verified or imported snapshot of the cluster must not exceed.',
-    readClusterValue: (state, { rpoMs = state.rpoMs }) => rpoMs && rpoMs / 1000,
+    readClusterValue: ({ rpoMs }) => rpoMs && rpoMs / 1000,
   },
   {
     name: 'kloset_backup_objective_met',
@@ -98,14 +93,10 @@ const METRICS: readonly Metric[] = [
 ];
 
 /** Returns the status of the store as metrics in the Prometheus text format. */
-export function formatPrometheusMetrics(
-  { clusters, problemList }: StoreStatus,
-  store: string,
-  policy: HealthPolicy,
-): string {
+export function formatPrometheusMetrics({ clusters, problemList }: StoreStatus, store: string): string {
   const linesPerMetric = METRICS.map(({ name, help, readClusterValue: read }) => {
     const sampleLines = clusters.flatMap((state) => {
-      const value = read(state, policy, problemList);
+      const value = read(state, problemList);
       if (value === undefined) return [];
       return [
         `${name}{cluster=${quoteLabelValue(state.cluster)},store=${quoteLabelValue(store)}} ${Number(value)}`,

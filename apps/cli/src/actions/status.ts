@@ -37,6 +37,7 @@ import { UsageError } from '../usage-error.ts';
 import { formatClustersForTerminal, formatProblemsForTerminal } from './status-terminal.ts';
 import { formatPrometheusMetrics, writeTextfile } from './status-textfile.ts';
 import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
+import { toPolicyOverrides } from '../store/policy-overrides.ts';
 
 /** An unavailable store is a result of this command, so it does not wait for the store as long as a backup does. */
 const RETRY_TIMEOUT_MS = 20_000;
@@ -54,16 +55,16 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     throw new UsageError('--acknowledge-deletion needs --cluster.');
   const now = new Date();
   const isForTerminal = report.isTerminal && !report.json;
+  const defaults = isHostOfSetup(invocation.environment) ? { warnDrillAgeMs: DRILL_REMINDER_MS } : undefined;
   const healthPolicy: StatusOptions = {
-    ...toStatusPolicy(options, now),
-    withoutPolicy: isHostOfSetup(invocation.environment) ? { warnDrillAgeMs: DRILL_REMINDER_MS } : undefined,
+    ...toStatusPolicy(cluster, { ...toPolicyOverrides(invocation), defaults }, now),
     testsWritesAs: (await backsUpToStore(invocation.environment, options.store)) ? 'backup-host' : 'observer',
   };
   const writeMetrics = async (storeStatus: StoreStatus, url: string): Promise<void> => {
     if (textfile === undefined) return;
     if (!textfile.endsWith('.prom'))
       report.warn(`node_exporter reads only files that end with .prom, not ${textfile}`);
-    await writeTextfile(textfile, formatPrometheusMetrics(storeStatus, url, healthPolicy));
+    await writeTextfile(textfile, formatPrometheusMetrics(storeStatus, url));
   };
   const printStatusAndCheckHealthy = ({ clusters, problemList }: StoreStatus): boolean => {
     const isHealthy = !problemList.problems.some(isOngoingCriticalProblem);

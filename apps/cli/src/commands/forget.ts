@@ -51,11 +51,7 @@ export const keepOptions = {
   ),
 } as const;
 
-export const forgetOptions = {
-  ...storeOption,
-  ...clusterOption,
-  label: listOption('KEY=VALUE', 'only consider snapshots with this label', parseLabel),
-  ...keepOptions,
+const backupIntervalOption = {
   backupInterval: withFormerName(
     'every',
     valueOption(
@@ -64,6 +60,22 @@ export const forgetOptions = {
       parseTimeout,
     ),
   ),
+} as const;
+
+/** The options that override what the stored policy keeps. */
+export const retentionOptions = {
+  ...keepOptions,
+  ...backupIntervalOption,
+  ...routineDeletionOptions,
+  ...keepChangeLogOption,
+} as const;
+
+export const forgetOptions = {
+  ...storeOption,
+  ...clusterOption,
+  label: listOption('KEY=VALUE', 'only consider snapshots with this label', parseLabel),
+  ...keepOptions,
+  ...backupIntervalOption,
   ...routineDeletionOptions,
   dryRun: flagOption('only show what would be forgotten, and why the other snapshots are kept', {
     letter: 'n',

@@ -21,8 +21,9 @@ export const policyShowOptions = {
 
 export const policyShow = defineCommand({
   name: 'policy show',
-  about: 'show the stored policy of each cluster, who signed it, and what was done against it',
-  details: 'The exit code is 1 if a violation of the policy is open.',
+  about: 'show the policy that applies to each cluster, the source of each value, and any violations',
+  details: `It includes what the variables of \`forget\` and \`status\`, and the store's address, change on this machine. The exit
+code is 1 if a violation of the policy is open.`,
   arguments: [],
   options: policyShowOptions,
   examples: [{ what: 'for all clusters', line: 'policy show --store /srv/backups/etcd --key-file w.key' }],

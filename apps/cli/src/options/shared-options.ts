@@ -1,3 +1,4 @@
+import { ROUTINE_DELETION_LISTS } from '@etcd-kloset/kloset/policy-settings';
 import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
 import {
   flagOption,
@@ -222,9 +223,6 @@ export const etcdOptions = withHelpGroup('etcd connection', {
 });
 
 export const routineDeletionOptions = {
-  ignoreNamespace: listOption('PATTERN', 'treat deletions in these namespaces as routine, such as ci-*'),
-  ignorePrefix: listOption(
-    'PATTERN',
-    'treat deletions in these folders of keys as routine, such as /ci/run-*/',
-  ),
+  ignoreNamespace: listOption('PATTERN', ROUTINE_DELETION_LISTS.ignoreNamespaces.help),
+  ignorePrefix: listOption('PATTERN', ROUTINE_DELETION_LISTS.ignorePrefixes.help),
 } as const;

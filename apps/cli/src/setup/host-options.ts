@@ -10,12 +10,13 @@ import { toStatusPolicy } from '../store/status-policy.ts';
 import { forgetOptions, keepOptions } from '../commands/forget.ts';
 import { followOptions } from '../commands/follow.ts';
 import { parseRetentionRules } from '../store/retention-rules.ts';
+import { toPolicyValues } from '../store/policy-overrides.ts';
 
 const EMPTY_COMMAND_LINE = { getOptionValue: (): undefined => undefined };
 
 export function parseStatusPolicy(variables: Variables): StatusOptions {
   const { values } = resolveOptions(healthOptions, EMPTY_COMMAND_LINE, variables);
-  return toStatusPolicy({ ...values, cluster: undefined }, new Date());
+  return toStatusPolicy(undefined, { variable: toPolicyValues(values) }, new Date());
 }
 
 export function parsePolicyVariables(variables: Variables) {

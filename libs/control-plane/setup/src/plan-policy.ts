@@ -14,7 +14,7 @@ import {
   recordPolicy,
   type RetentionRules,
   type StoredPolicy,
-  withRoutineDeletions,
+  withPolicyValues,
 } from '@etcd-kloset/kloset';
 import {
   formatRetentionPreview,
@@ -27,7 +27,6 @@ import { SetupError } from './errors.ts';
 import { chooseDefaultRetention, listRulesThatHostsApply, withRetentionVariables } from './plan-retention.ts';
 import { type Plan } from './plan.ts';
 import { type Session, type StoreSurvey } from './session.ts';
-import { mapLimits } from '@etcd-kloset/kloset/policy-settings';
 
 export interface PlannedPolicy {
   readonly cluster: string;
@@ -122,7 +121,9 @@ async function planPolicy(
   const before = earlier ?? (appliedRules && { ...policy, retention: appliedRules });
   const removedByDefault =
     role === 'member' && knownRules === undefined
-      ? (await planForget(cluster, { rules: policy.retention })).decisions.filter(({ keep }) => !keep).length
+      ? (
+          await planForget(cluster, { overrides: { option: { retention: policy.retention } } })
+        ).decisions.filter(({ keep }) => !keep).length
       : 0;
   if (removedByDefault > 0) {
     report.warn(
@@ -186,15 +187,13 @@ function buildPolicy(
   );
   if (role === 'retention') return { ...(earlier ?? DEFAULT_POLICY), recoveryWindowMs };
   const base: ProtectionPolicy = earlier?.managedBy === 'setup' ? earlier : DEFAULT_SETUP_POLICY;
-  const limits = session.parseStatusPolicy(variables);
+  const limits = session.parseStatusPolicy(variables).overrides?.variable;
   const hasOwnCredentials = hosts.some(
     ({ access }) =>
       access.origin === 'given' || (access.origin === 'kept' && base.credentials.includes(HOST_CREDENTIALS)),
   );
   return {
-    ...base,
-    ...mapLimits((name) => limits[name] ?? base[name]),
-    massDeletion: withRoutineDeletions((earlier ?? base).massDeletion, limits.routineDeletions),
+    ...withPolicyValues({ ...base, massDeletion: (earlier ?? base).massDeletion }, limits),
     followIntervalMs: given.followIntervalMs ?? DEFAULT_SETUP_POLICY.followIntervalMs,
     recoveryWindowMs,
     lock: protection.lock,

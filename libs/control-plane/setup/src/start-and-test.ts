@@ -173,7 +173,11 @@ function readStatus(
   const limits = session.parseStatusPolicy(hosts[0]!.variables);
   // An installation that may still be rolled back has not recorded its policy yet.
   const { rpoMs, maxLagMs } = policies[0]!.policy;
-  return readStoreStatus(store, ring, { ...limits, rpoMs, maxLagMs, cluster });
+  return readStoreStatus(store, ring, {
+    ...limits,
+    overrides: { ...limits.overrides, option: { rpoMs, maxLagMs } },
+    cluster,
+  });
 }
 
 function testContinuousBackup(session: Session, plan: Plan, cluster: Cluster): Promise<Outcome> {

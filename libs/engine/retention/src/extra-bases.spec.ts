@@ -100,7 +100,9 @@ describe('the replay limit in retention', () => {
     await backUp(30, { buckets });
     await follow(10);
     const last = await backUp(30, { buckets });
-    expect(await listKept({ rules: { last: 1 }, minReplayLimitBytes: 1 })).toEqual([first, last]);
+    expect(
+      await listKept({ overrides: { option: { retention: { last: 1 } } }, minReplayLimitBytes: 1 }),
+    ).toEqual([first, last]);
   });
 });
 
@@ -113,7 +115,10 @@ describe('a change log whose first base snapshot is lost', () => {
     revision = 20;
     const uncompacted = await backUp(30, { etcd, compactRevision: 0 });
     const last = await backUp(30, { etcd });
-    expect(await listKept({ rules: { last: 1 } })).toEqual([uncompacted, last]);
+    expect(await listKept({ overrides: { option: { retention: { last: 1 } } } })).toEqual([
+      uncompacted,
+      last,
+    ]);
   });
 
   it('keeps an intact snapshot of the same revision', async () => {
@@ -121,7 +126,7 @@ describe('a change log whose first base snapshot is lost', () => {
     await backUp(30, {}, [{ kind: 'chunk', digest: 'c'.repeat(64), size: 10 }]);
     await follow(10);
     const last = await backUp(30);
-    expect(await listKept({ rules: { last: 1 } })).toEqual([intact, last]);
+    expect(await listKept({ overrides: { option: { retention: { last: 1 } } } })).toEqual([intact, last]);
   });
 });
 
@@ -134,22 +139,33 @@ describe('extra base snapshots', () => {
     }
     scheduled.push(await backUp(15));
 
-    expect(await listKept({ rules: { hourly: 4 } })).toEqual(scheduled.slice(-4));
-    expect(await listKept({ rules: { last: 4 } })).toEqual(expect.arrayContaining(scheduled.slice(-4)));
+    expect(await listKept({ overrides: { option: { retention: { hourly: 4 } } } })).toEqual(
+      scheduled.slice(-4),
+    );
+    expect(await listKept({ overrides: { option: { retention: { last: 4 } } } })).toEqual(
+      expect.arrayContaining(scheduled.slice(-4)),
+    );
   });
 
   it('stand in for the periods in which the scheduled backups failed', async () => {
     const scheduled = await backUp(12 * 60);
     const extras: string[] = [];
     for (let count = 0; count < 5; count++) extras.push(await backUp(12 * 60, EXTRA));
-    expect(await listKept({ rules: { daily: 3 } })).toEqual([scheduled, extras[2], extras[4]]);
+    expect(await listKept({ overrides: { option: { retention: { daily: 3 } } } })).toEqual([
+      scheduled,
+      extras[2],
+      extras[4],
+    ]);
   });
 
   it('do not replace the last scheduled snapshot, however old it is', async () => {
     const scheduled = await backUp(72 * 60);
     await backUp(72 * 60, EXTRA);
     const extra = await backUp(30, EXTRA);
-    expect(await listKept({ rules: { within: '1d' } })).toEqual([scheduled, extra]);
+    expect(await listKept({ overrides: { option: { retention: { within: '1d' } } } })).toEqual([
+      scheduled,
+      extra,
+    ]);
   });
 
   it('do not hide a loss of keys by splitting it', async () => {
@@ -157,7 +173,7 @@ describe('extra base snapshots', () => {
     await backUp(30, withKeys(1000));
     await backUp(30, { ...withKeys(650), ...EXTRA });
     const snapshot = await backUp(30, withKeys(400));
-    const { anomaly } = await planForget(cluster, { rules: { last: 1 } });
+    const { anomaly } = await planForget(cluster, { overrides: { option: { retention: { last: 1 } } } });
     expect(anomaly).toMatchObject({ code: 'retention.collapse', snapshot });
   });
 });

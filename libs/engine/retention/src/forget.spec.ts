@@ -18,6 +18,7 @@ import {
   putMarkerUnlessValidExists,
   type SnapshotSummary,
   confirmIncidents,
+  type RetentionRules,
 } from '@etcd-kloset/kloset';
 import { unforget } from './pin-or-forget-one.ts';
 import { type ForgetOptions, planForget, applyForgetPlan } from './forget.ts';
@@ -62,8 +63,8 @@ async function hourly(
 }
 
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i);
-const plan = (rules: ForgetOptions['rules'], options: Partial<ForgetOptions> = {}) =>
-  planForget(cluster, { rules, ...options });
+const plan = (rules: RetentionRules | undefined, options: Partial<ForgetOptions> = {}) =>
+  planForget(cluster, { overrides: { option: { retention: rules } }, ...options });
 const keptIds = async (...given: Parameters<typeof plan>): Promise<string[]> =>
   (await plan(...given)).decisions.filter(({ keep }) => keep).map(({ snapshot }) => snapshot.id);
 
@@ -165,10 +166,14 @@ describe('forgetting', () => {
     const ids = await hourly([0, 1, 2]);
     const writer = { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle)) };
     expect(
-      await captureErrorCode(async () => applyForgetPlan(await planForget(writer, { rules: { last: 1 } }))),
+      await captureErrorCode(async () =>
+        applyForgetPlan(await planForget(writer, { overrides: { option: { retention: { last: 1 } } } })),
+      ),
     ).toBe('key.needs-keeper');
     const keeper = { ...cluster, ring: createCredentialRing(issueMaintenanceCredential(test.bundle)) };
-    expect(await applyForgetPlan(await planForget(keeper, { rules: { last: 1 } }))).toEqual([ids[0], ids[1]]);
+    expect(
+      await applyForgetPlan(await planForget(keeper, { overrides: { option: { retention: { last: 1 } } } })),
+    ).toEqual([ids[0], ids[1]]);
     expect((await plan({ last: 9 })).decisions.map(({ snapshot }) => snapshot.id)).toEqual([ids[2]]);
     await unforget(cluster, ids[1]!);
     expect(await keptIds({ last: 9 })).toEqual([ids[1], ids[2]]);

@@ -8,36 +8,26 @@ import {
   ensurePruneFence,
   keepsAtLeastAsMuch,
   listWitnessedPolicyIds,
-  type ProtectionPolicy,
   putPolicyWitness,
   recordForgetting,
   recordUndoOfForgetting,
-  type RetentionRules,
-  type RoutineDeletions,
   type SnapshotSummary,
   type StoredPolicy,
   validateRetentionRules,
-  withRoutineDeletions,
+  type ClusterOverrides,
+  resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
-import { toRetentionPolicy } from './applied-policy.ts';
 import { readAwaitedSnapshots } from './awaited-copies.ts';
 import { type KeepReason, type Needed } from './decide-needed.ts';
-import { hasLabels, type HistorySnapshot, type RetentionPolicy } from './history.ts';
+import { hasLabels, type HistorySnapshot } from './history.ts';
 import { type Incident } from './incident.ts';
 import { recordOverride } from './overrides.ts';
-import { type ClusterState, readClusterState, readNeeded, withChangeLog } from './read-history.ts';
+import { readClusterState, readNeeded, withChangeLog } from './read-history.ts';
 import { isDisputed, releaseSnapshots } from './release-snapshots.ts';
 import { findAnomaly, type RetentionAnomaly, withoutNewerEpochs } from './review.ts';
 
 export interface ForgetOptions {
-  /** Default: the rules of the policy. Without those, every snapshot is kept. */
-  readonly rules?: RetentionRules | undefined;
-  /** Takes the place of the stored policy. It must keep at least what the owner's does. */
-  readonly policy?: ProtectionPolicy | undefined;
-  /** The time between scheduled snapshots in milliseconds. Default: the policy's. */
-  readonly snapshotIntervalMs?: number | undefined;
-  /** The loss of these keys is no incident. */
-  readonly routineKeys?: RoutineDeletions | undefined;
+  readonly overrides?: ClusterOverrides | undefined;
   /** Returns the ids of snapshots that still have to be copied to another store. Default: those that the services have recorded. */
   readonly findAwaitedIds?:
     | ((
@@ -78,26 +68,13 @@ export interface ForgetPlan {
   readonly unreadable: readonly string[];
 }
 
-/** Only a key that may weaken the policy can declare further losses to be routine. */
-export function withRoutineOption(
-  { cluster, decisions }: ClusterState,
-  policy: RetentionPolicy,
-  routineKeys: RoutineDeletions | undefined,
-): RetentionPolicy {
-  const mayWeaken = decisions.stored.signer !== 'owner' || cluster.ring.role === 'owner';
-  return mayWeaken
-    ? { ...policy, massDeletion: withRoutineDeletions(policy.massDeletion, routineKeys) }
-    : policy;
-}
-
 /**
  * Applies the retention rules to a cluster without changing anything.
  *
  * @throws KlosetStoreError `retention.bad-rules`; StorageError
  */
 export async function planForget(cluster: Cluster, options: ForgetOptions = {}): Promise<ForgetPlan> {
-  const { rules, labels, signal, minReplayLimitBytes, assumeConfirmed = [] } = options;
-  if (rules !== undefined) validateRetentionRules(rules);
+  const { labels, signal, minReplayLimitBytes, assumeConfirmed = [] } = options;
   const read = await withChangeLog(await readClusterState(cluster, { signal }), signal);
   const confirmations = [
     ...read.decisions.confirmations,
@@ -106,7 +83,9 @@ export async function planForget(cluster: Cluster, options: ForgetOptions = {}):
   const state = { ...read, decisions: { ...read.decisions, confirmations } };
   const { stored } = state.decisions;
   const now = await cluster.store.storage.now().catch(() => new Date());
-  const policy = withRoutineOption(state, toRetentionPolicy(stored, options.policy), options.routineKeys);
+  const { promised: policy, listed } = resolveClusterPolicy(cluster, stored, options.overrides);
+  const rules = listed.retention;
+  if (rules !== undefined) validateRetentionRules(rules);
   const promised = await readNeeded(state, policy, now, minReplayLimitBytes);
   const isNeededAgain = ({ id, state }: HistorySnapshot): boolean =>
     state === 'expired' &&
@@ -116,13 +95,7 @@ export async function planForget(cluster: Cluster, options: ForgetOptions = {}):
     isNeededAgain(each) ? [{ ...each, state: 'listed' }] : each.state === 'listed' ? [each] : [],
   );
   // A prune may keep the change log for longer than the policy says, so all of it keeps its base snapshots.
-  const listedPolicy = {
-    ...policy,
-    retention: rules ?? policy.retention,
-    snapshotIntervalMs: options.snapshotIntervalMs ?? policy.snapshotIntervalMs,
-    recoveryWindowMs: Infinity,
-    labels,
-  };
+  const listedPolicy = { ...listed, recoveryWindowMs: Infinity, labels };
   const listedState = { ...state, history: { ...state.history, snapshots } };
   let kept = (await readNeeded(listedState, listedPolicy, now, minReplayLimitBytes)).snapshots;
   const followsPolicy =

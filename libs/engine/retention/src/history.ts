@@ -2,13 +2,13 @@
 import {
   type Confirmation,
   type JournalEntry,
-  type ProtectionPolicy,
   type SnapshotDecisions,
   type SnapshotSummary,
   type StoredPolicy,
   type Timeline,
   parseIdTime,
   isBackdatedId,
+  type RetentionValues,
 } from '@etcd-kloset/kloset';
 import { type Override } from './overrides.ts';
 
@@ -60,10 +60,7 @@ export interface Decisions extends Pick<
 }
 
 /** Without `retention`, all listed snapshots are kept. */
-export interface RetentionPolicy extends Pick<
-  ProtectionPolicy,
-  'retention' | 'recoveryWindowMs' | 'snapshotIntervalMs' | 'maxKeepForMs' | 'massDeletion'
-> {
+export interface RetentionPolicy extends RetentionValues {
   /** The rules apply only to the snapshots with these labels, and all others are kept. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
 }

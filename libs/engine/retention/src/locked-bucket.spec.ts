@@ -125,7 +125,12 @@ describe('the lock period', () => {
           )!;
           expect(protectedUntil).toBeGreaterThanOrEqual(+now() + (lockDays * DAY) / 2);
           expect(Math.min(...written.slice(-14).map(segmentLockEnd))).toBeGreaterThanOrEqual(protectedUntil);
-          await applyForgetPlan(await planForget(host, { rules: { last: 2 }, snapshotIntervalMs: 1 }), now());
+          await applyForgetPlan(
+            await planForget(host, {
+              overrides: { option: { retention: { last: 2 }, snapshotIntervalMs: 1 } },
+            }),
+            now(),
+          );
           expect((await runPrune()).stopped).toBeUndefined();
         }
         pass(12 * HOUR - 4000);
@@ -245,7 +250,10 @@ describe('under a compliance lock', () => {
     expect(
       [...listNeeds(older), ...listNames('-decision-')].filter((name) => lockEnd(name) < +now()),
     ).toEqual([]);
-    await applyForgetPlan(await planForget(host, { rules: { last: 1 } }), now());
+    await applyForgetPlan(
+      await planForget(host, { overrides: { option: { retention: { last: 1 } } } }),
+      now(),
+    );
     expect(await findOlder()).toBeUndefined();
     await maintainForMonths();
     expect([...listNames(id), ...listNeeds(older).flatMap(listNames)]).toEqual([]);

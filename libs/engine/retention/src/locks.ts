@@ -9,18 +9,23 @@ import {
   SKEW_MS,
   type Store,
   surveyLocks,
-  getPolicyLock,
+  type ClusterOverrides,
+  resolveClusterPolicy,
+  resolvePolicy,
 } from '@etcd-kloset/kloset';
 import { DAY_MS } from '@etcd-kloset/timing';
-import { withRecentPolicies } from './applied-policy.ts';
 import { findWindowBase, findChangeLogStartByIds } from './base-snapshots.ts';
 import { type History, toHistoryOfIds } from './history.ts';
 import { readClusterState, readNeeded, withChangeLog, withMassDeletions } from './read-history.ts';
 
+interface WithOverrides {
+  readonly overrides?: ClusterOverrides | undefined;
+}
+
 /** @throws KlosetStoreError `store.no-locks`, StorageError */
 export function summarizeObjectLocks(
   store: Pick<Store, 'storage'>,
-  options: LockOptions = {},
+  options: LockOptions & WithOverrides = {},
 ): Promise<LockSurvey> {
   return surveyLocks(store, createLockDecider(store, options), options);
 }
@@ -30,13 +35,16 @@ export function summarizeObjectLocks(
  *
  * @throws KlosetStoreError `store.no-locks`; StorageError if the storage is unavailable
  */
-export function extendLocks(store: Pick<Store, 'storage'>, options: ExtendOptions): Promise<ExtendedLocks> {
+export function extendLocks(
+  store: Pick<Store, 'storage'>,
+  options: ExtendOptions & WithOverrides,
+): Promise<ExtendedLocks> {
   return lockNeededObjects(store, createLockDecider(store, options), options);
 }
 
 function createLockDecider(
   { storage }: Pick<Store, 'storage'>,
-  { days, signal, ...options }: ExtendOptions,
+  { days, signal, ...options }: ExtendOptions & WithOverrides,
 ): DecideLocks {
   return async ({ cluster, listing, journal }) => {
     const now = options.now?.() ?? (await storage.now());
@@ -51,14 +59,13 @@ function createLockDecider(
         releasedIds: new Set(),
         changeLogSinceMs: findChangeLogStartByIds(listing.snapshots, now),
         openSinceMs: findOpenSince(toHistoryOfIds(listing.snapshots)),
-        policyLock: undefined,
+        effective: resolvePolicy({ policy: undefined }, { addressLock: storage.lock?.requestedTerms }),
       };
     }
     let state = await readClusterState(cluster, { listing, journal, signal });
-    const { stored } = state.decisions;
-    const policy = withRecentPolicies(stored, now);
-    const policyLock = getPolicyLock(stored);
-    const periodMs = (days ?? policyLock?.days ?? storage.lock?.requestedTerms?.days ?? 0) * DAY_MS;
+    const effective = resolveClusterPolicy(cluster, state.decisions.stored, options.overrides);
+    const policy = effective.findProtected(now);
+    const periodMs = (days ?? effective.policy.lock?.days ?? 0) * DAY_MS;
     // Reading the change log takes many requests. It is skipped while the first locks cover whatever it could add.
     if (policy.massDeletion.hold > periodMs / 2) state = await withMassDeletions(state, policy, now, signal);
     let needed = await readNeeded(state, policy, now);
@@ -68,7 +75,7 @@ function createLockDecider(
       releasedIds: new Set([...state.deletableIds].filter((id) => !needed.snapshots.has(id))),
       changeLogSinceMs: needed.changeLog.sinceMs,
       openSinceMs: findOpenSince(state.history),
-      policyLock,
+      effective,
     };
   };
 }

@@ -11,8 +11,8 @@ import {
   recordPin,
   recordUndoOfForgetting,
   requireSnapshotSurvivesPrune,
+  resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
-import { toRetentionPolicy } from './applied-policy.ts';
 import { listAlwaysKept } from './decide-needed.ts';
 import { forgetAgainstPolicy } from './forget.ts';
 import { type ClusterState, readClusterState, readNeeded, withChangeLog } from './read-history.ts';
@@ -47,7 +47,7 @@ export async function requireForgettable(
 
 /** Whether the stored policy would need the snapshot even if it were hidden. */
 async function isPromised(state: ClusterState, snapshotId: string): Promise<boolean> {
-  const policy = toRetentionPolicy(state.decisions.stored);
+  const policy = resolveClusterPolicy(state.cluster, state.decisions.stored).promised;
   if (policy.retention === undefined) return false;
   const { history } = await withChangeLog(state);
   const snapshots = history.snapshots.map((each) =>

@@ -191,7 +191,7 @@ describe("under the owner's policy", () => {
   });
 
   it("a host's forgetting neither ends a lock nor deletes, until the owner agrees", async () => {
-    await forget(host, { rules: { last: 1 } });
+    await forget(host, { overrides: { option: { retention: { last: 1 } } } });
     expect((await reviewHistory(writer)).incidents[0]!.message).toMatch(
       /^At 2026-01-01T04:01.*a maintenance key of epoch 1, used as .* forgot 3 snapshots/,
     );
@@ -279,7 +279,7 @@ describe("under the owner's policy", () => {
     await confirmAll(host);
     await pinSnapshot(owner, ids[0]!);
     await appendJournalEntry(host, DECISION_ENTRY, { action: 'unpin', snapshots: [ids[0]!] });
-    await pruneOnHost({ keepChangeLogMs: 0 });
+    await pruneOnHost({ overrides: { option: { recoveryWindowMs: 0 } } });
     expect(await listHolds()).toEqual([
       ['key-loss', true],
       ['unpinned', false],

@@ -4,16 +4,13 @@ import {
   isObjectError,
   type KeyRing,
   KlosetStoreError,
-  type ProtectionPolicy,
   type PruneOptions,
   type PruneReport,
   pruneStore,
-  type RoutineDeletions,
   type Store,
-  type StoredPolicy,
+  type ClusterOverrides,
+  resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
-import { toRetentionPolicy, withRecentPolicies } from './applied-policy.ts';
-import { withRoutineOption } from './forget.ts';
 import { recordOverride } from './overrides.ts';
 import {
   type ClusterState,
@@ -26,12 +23,7 @@ import { withoutNewerEpochs } from './review.ts';
 import { VIOLATION_ADVICE } from './violations.ts';
 
 export interface RetentionPruneOptions extends PruneOptions {
-  /** How long to keep the change log, by the store's clock. 0 deletes all of it. Default: the policy's, or one week. */
-  readonly keepChangeLogMs?: number | undefined;
-  /** Replaces a cluster's stored policy. It must keep at least what the owner's does. */
-  readonly choosePolicy?: ((clusterId: string, stored: StoredPolicy) => ProtectionPolicy) | undefined;
-  /** The loss of these keys is no incident. */
-  readonly routineKeys?: RoutineDeletions | undefined;
+  readonly overrides?: ClusterOverrides | undefined;
   /** Deletes at once under a policy that was weakened within the last 48 hours, for example because a user has named the rules. */
   readonly skipsPolicyGrace?: boolean | undefined;
 }
@@ -51,18 +43,8 @@ export function prune(
   const decide: DecidePrune = async (cluster, { listing, history, hasChangeLog }, now) => {
     let state: ClusterState = await readClusterState(cluster, { listing, records: history, signal });
     const { stored } = state.decisions;
-    const chosen = options.choosePolicy?.(cluster.id, stored);
-    const current =
-      options.skipsPolicyGrace === true
-        ? toRetentionPolicy(stored, chosen)
-        : withRecentPolicies(stored, now, chosen);
-    const requestedMs = options.keepChangeLogMs ?? current.recoveryWindowMs;
-    const minimumMs = ring.role === 'owner' ? 0 : (stored.layers.owner?.recoveryWindowMs ?? 0);
-    const policy = withRoutineOption(
-      state,
-      { ...current, recoveryWindowMs: Math.max(requestedMs, minimumMs) },
-      options.routineKeys,
-    );
+    const effective = resolveClusterPolicy(cluster, stored, options.overrides);
+    const policy = options.skipsPolicyGrace === true ? effective.promised : effective.findUndeletable(now);
     const failures: KlosetStoreError[] = [];
     const fail = (message: string, advice: string | undefined): void =>
       void failures.push(new KlosetStoreError('prune.not-deleted', message, { advice }));
@@ -86,9 +68,9 @@ export function prune(
         `the earlier restore points are held until the owner has settled a violation of the policy. ${violations[0]!.message.slice(0, -1)}`,
         VIOLATION_ADVICE,
       );
-    if (requestedMs < minimumMs) {
+    if (effective.isWindowRefused) {
       fail(
-        `the change log was kept for ${formatPolicyDuration(minimumMs)}, as the owner's policy requires`,
+        `the change log was kept for ${formatPolicyDuration(policy.recoveryWindowMs)}, as the owner's policy requires`,
         'Leave out --keep-change-log, or use the owner key.',
       );
       if (!dryRun && !violations.some(({ kind }) => kind === 'recovery-window'))
@@ -99,7 +81,7 @@ export function prune(
       changeLog: isChangeLogKnown
         ? needed.changeLog
         : { sinceMs: -Infinity, arrivedSinceMs: -Infinity, orphanedBeforeMs: -Infinity },
-      lockDays: stored.policy?.lock?.days,
+      lockDays: effective.policy.lock?.days,
       failures,
       warnings: [
         ...(stored.rejected.length > 0 && violations.length === 0

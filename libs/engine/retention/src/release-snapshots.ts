@@ -1,5 +1,9 @@
-import { type Cluster, recordForgetting, recordUndoOfForgetting } from '@etcd-kloset/kloset';
-import { toRetentionPolicy, withRecentPolicies } from './applied-policy.ts';
+import {
+  type Cluster,
+  recordForgetting,
+  recordUndoOfForgetting,
+  resolveClusterPolicy,
+} from '@etcd-kloset/kloset';
 import { isRuleName } from './choose-snapshots-to-keep.ts';
 import { type Needed } from './decide-needed.ts';
 import { readClusterState, readNeeded, withChangeLog } from './read-history.ts';
@@ -32,12 +36,8 @@ export async function releaseSnapshots(
   const state = await withChangeLog(read, signal);
   const { stored } = state.decisions;
   const storeTime = await cluster.store.storage.now().catch(() => now);
-  const policy = toRetentionPolicy(stored);
-  const before = await readNeeded(
-    state,
-    skipsPolicyGrace ? policy : withRecentPolicies(stored, storeTime),
-    storeTime,
-  );
+  const { promised: policy, findUndeletable } = resolveClusterPolicy(cluster, stored);
+  const before = await readNeeded(state, skipsPolicyGrace ? policy : findUndeletable(storeTime), storeTime);
   const releasedIds = new Set([...ids, ...expiredIds.filter((id) => !before.snapshots.has(id))]);
   const snapshots = state.history.snapshots.map((each) =>
     releasedIds.has(each.id) ? { ...each, state: 'released' as const } : each,

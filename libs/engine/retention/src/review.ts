@@ -1,10 +1,10 @@
 import {
   type Cluster,
   type Confirmation,
-  DEFAULT_POLICY,
-  type RoutineDeletions,
   type StoredPolicy,
-  type ProtectionPolicy,
+  type ClusterOverrides,
+  type EffectivePolicy,
+  resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
 import { type Incident } from './incident.ts';
 import { findIncidents } from './incidents.ts';
@@ -12,6 +12,7 @@ import { type ClusterState, readClusterState } from './read-history.ts';
 
 export interface HistoryReview {
   readonly stored: StoredPolicy;
+  readonly effective: EffectivePolicy;
   readonly confirmations: readonly Confirmation[];
   /** The incidents that hold restore points, including the violations. */
   readonly incidents: readonly Incident[];
@@ -25,16 +26,17 @@ export interface HistoryReview {
 export async function reviewHistory(
   cluster: Cluster,
   {
-    chooseRoutine = (policy = DEFAULT_POLICY) => policy.massDeletion,
+    overrides,
     ...known
   }: Partial<Pick<ClusterState, 'listing' | 'journal'>> & {
-    readonly chooseRoutine?: (policy: ProtectionPolicy | undefined) => RoutineDeletions;
+    readonly overrides?: ClusterOverrides | undefined;
   } = {},
 ): Promise<HistoryReview> {
   const { history, decisions } = await readClusterState(cluster, { ...known, isOnlyForIncidents: true });
   const { stored, confirmations } = decisions;
-  const incidents = findIncidents(history, decisions, chooseRoutine(stored.policy));
-  return { stored, confirmations, incidents: withoutNewerEpochs(cluster, stored, incidents) };
+  const effective = resolveClusterPolicy(cluster, stored, overrides);
+  const incidents = findIncidents(history, decisions, effective.policy.massDeletion);
+  return { stored, effective, confirmations, incidents: withoutNewerEpochs(cluster, stored, incidents) };
 }
 
 /** While two key epochs overlap, a key of the old one cannot read the newest policy. That stops deletion, but is no violation. */

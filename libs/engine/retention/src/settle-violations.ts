@@ -10,8 +10,8 @@ import {
   signPolicyAgain,
   type StoredPolicy,
   unpinSnapshot,
+  resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
-import { toRetentionPolicy } from './applied-policy.ts';
 import { type Incident } from './incident.ts';
 import { findIncidents } from './incidents.ts';
 import { readClusterState } from './read-history.ts';
@@ -52,7 +52,7 @@ export async function planSettlement(
     });
   const { history, decisions } = await readClusterState(cluster);
   const { stored } = decisions;
-  const open = findIncidents(history, decisions, toRetentionPolicy(stored).massDeletion);
+  const open = findIncidents(history, decisions, resolveClusterPolicy(cluster, stored).promised.massDeletion);
   const incidents = open
     .filter(({ id }) => incidentIds?.includes(id) !== false)
     .filter(({ isViolation, snapshots }) => verdict === 'agree' || isViolation || snapshots.length > 0);

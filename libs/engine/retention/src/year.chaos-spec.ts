@@ -172,7 +172,7 @@ describe('a year of hourly backups, with forget and prune every day', () => {
         if (hour % 24 !== 23) continue;
 
         const ofBackup = countRequests(storage) - requests;
-        const plan = await planForget(test.cluster, { rules: RULES });
+        const plan = await planForget(test.cluster, { overrides: { option: { retention: RULES } } });
         expect(plan.anomaly).toBeUndefined();
         await applyForgetPlan(plan, clock.now);
         const { clusters } = await prune(test.cluster.store, test.ring, { now: () => clock.now });

@@ -73,7 +73,10 @@ describe('the audit report', () => {
         );
       if (hour === 24) beforePrune = await readAudit();
       if (hour % 6 !== 0) continue;
-      await applyForgetPlan(await planForget(cluster, { rules: { hourly: 24 } }), clock.now);
+      await applyForgetPlan(
+        await planForget(cluster, { overrides: { option: { retention: { hourly: 24 } } } }),
+        clock.now,
+      );
       await prune(cluster.store, cluster.ring, { now: () => clock.now });
     }
     const { snapshots, markers } = await listClusterObjects(cluster);

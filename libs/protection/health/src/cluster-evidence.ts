@@ -1,5 +1,10 @@
 /* Combines what a store holds about a cluster with what is expected of it. It makes no request. */
-import { type RecordedTask, RECORDED_TASKS } from '@etcd-kloset/kloset';
+import {
+  type RecordedTask,
+  RECORDED_TASKS,
+  type EffectivePolicy,
+  type PolicyOverrides,
+} from '@etcd-kloset/kloset';
 import { VIOLATION_ADVICE } from '@etcd-kloset/retention';
 import { DAY_MS } from '@etcd-kloset/timing';
 import {
@@ -8,13 +13,11 @@ import {
   type MaintenanceEvidence,
   toSnapshotEvidence,
 } from './problems/evidence.ts';
-import { type StoredEvidence } from './stored-evidence.ts';
+import { type StoredEvidence, resolveEvidencePolicy } from './stored-evidence.ts';
 import { mapLimits } from '@etcd-kloset/kloset/policy-settings';
 
-/** Each limit that is set replaces that of the stored policy. With `maxLagMs`, the cluster must have continuous backup. */
-export interface Expectations extends HealthPolicy {
-  /** Applies to a cluster without a stored policy. */
-  readonly withoutPolicy?: Pick<HealthPolicy, 'warnDrillAgeMs'> | undefined;
+export interface Expectations extends Pick<HealthPolicy, 'drillRemedy' | 'registeredAt'> {
+  readonly overrides?: PolicyOverrides | undefined;
   /** When the store was read. */
   readonly now: Date;
 }
@@ -32,9 +35,12 @@ export function toClusterEvidence(
   name: string,
   store: string,
   stored: StoredEvidence,
-  expected: Expectations,
+  { overrides, now, drillRemedy, registeredAt }: Expectations,
 ): ClusterEvidence {
-  const { newest, restorable, dataLoss, policy } = stored;
+  const { newest, restorable, dataLoss } = stored;
+  const effective = resolveEvidencePolicy(stored.needsNewerKey === true ? {} : stored, overrides);
+  const { policy } = effective;
+  const expected = { drillRemedy, registeredAt, ...mapLimits((limit) => policy[limit]) };
   if (stored.needsNewerKey === true)
     return {
       name,
@@ -46,17 +52,13 @@ export function toClusterEvidence(
     };
   return {
     ...stored.operations,
-    ...toMaintenanceEvidence(stored, expected.now),
+    ...toMaintenanceEvidence(stored, now),
     name,
     store,
     policy: {
       ...expected,
-      ...mapLimits((limit) => expected[limit] ?? policy?.[limit]),
-      warnAgeMs: expected.warnAgeMs ?? (expected.rpoMs === undefined ? policy?.warnAgeMs : undefined),
-
-      warnDrillAgeMs: expected.warnDrillAgeMs ?? (policy ?? expected.withoutPolicy)?.warnDrillAgeMs,
-      isPaused: expected.isPaused ?? policy?.schedule?.paused,
-      hostCount: policy?.managedBy === 'setup' ? newest?.etcd.members.length : undefined,
+      isPaused: policy.schedule?.paused,
+      hostCount: policy.managedBy === 'setup' ? newest?.etcd.members.length : undefined,
     },
     backups: {
       latest: newest && toSnapshotEvidence(newest),
@@ -72,7 +74,7 @@ export function toClusterEvidence(
     lastFailure: stored.lastFailure,
     readiness: stored.readiness,
     changeLog: stored.changeLog,
-    follower: toFollowerEvidence(stored, expected),
+    follower: toFollowerEvidence(stored, effective, now),
   };
 }
 
@@ -132,10 +134,10 @@ export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): Mainte
 }
 
 function toFollowerEvidence(
-  { changeLog, policy, followerExpectedSince }: StoredEvidence,
-  expected: Expectations,
+  { changeLog, followerExpectedSince }: StoredEvidence,
+  { policy: { maxLagMs }, findSource }: EffectivePolicy,
+  now: Date,
 ): ClusterEvidence['follower'] {
-  const { now, maxLagMs = policy?.maxLagMs } = expected;
   const { follower } = changeLog ?? {};
   const position = {
     storedUntil: (follower?.upToDateAt ?? changeLog?.time)?.toISOString(),
@@ -155,6 +157,6 @@ function toFollowerEvidence(
   return {
     ...position,
     maxLagMs,
-    enabledAt: expected.maxLagMs === undefined ? followerExpectedSince : undefined,
+    enabledAt: ['option', 'variable'].includes(findSource('maxLagMs')) ? undefined : followerExpectedSince,
   };
 }

@@ -27,9 +27,10 @@ import {
   type MasterBundle,
   type NeededObject,
   type SnapshotSummary,
+  type PolicyValues,
 } from '@etcd-kloset/kloset';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
-import { readStoreStatus, type StatusOptions } from './cluster-state.ts';
+import { readStoreStatus } from './cluster-state.ts';
 
 const HOUR = 3_600_000;
 const now = new Date('2026-11-24T20:00:00Z');
@@ -101,11 +102,10 @@ async function put(
   return { id: summary.id, chunk: objectName(needs[0]!), table: objectName(needs[1]!) };
 }
 
-async function state(maxAgeHours: number, more: Partial<StatusOptions> = {}) {
+async function state(maxAgeHours: number, limits: PolicyValues = {}) {
   const { clusters } = await readStoreStatus(cluster.store, cluster.ring, {
     now,
-    rpoMs: maxAgeHours * HOUR,
-    ...more,
+    overrides: { option: { rpoMs: maxAgeHours * HOUR, ...limits } },
   });
   const { newest, newestVerified, ...rest } = clusters[0]!;
   return { ...rest, newest: newest?.id, newestVerified: newestVerified?.id };

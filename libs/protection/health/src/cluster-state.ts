@@ -32,7 +32,12 @@ import { listProblems } from './problems/list-problems.ts';
 import { PROBLEM_CODES } from './problems/problem-kinds.ts';
 import { type ProblemList } from './problems/problem.ts';
 import { findRejectedWrite } from './rejected-writes.ts';
-import { readStoredEvidence, type StoredEvidence, type ReadOptions } from './stored-evidence.ts';
+import {
+  readStoredEvidence,
+  type StoredEvidence,
+  type ReadOptions,
+  resolveEvidencePolicy,
+} from './stored-evidence.ts';
 import { readTamperingEvidence } from './tampering-evidence.ts';
 
 /** The evidence about a cluster, and what the list of problems says about it. */
@@ -117,7 +122,8 @@ export async function assessStore(
   const { now, previous, testsWritesAs } = options;
   const { url } = store.storage;
   // A caller that names a cluster or an RPO expects backups, whatever the store says.
-  const honoursRetirement = options.cluster === undefined && options.rpoMs === undefined;
+  const honoursRetirement =
+    options.cluster === undefined && resolveEvidencePolicy({}, options.overrides).policy.rpoMs === undefined;
   const clusterEvidenceList = Array.from(evidenceByCluster, ([name, storedEvidence]) => ({
     ...toClusterEvidence(name, url, storedEvidence, options),
     isRetired: honoursRetirement && storedEvidence.retiredAt !== undefined,

@@ -96,8 +96,7 @@ async function follow(minutes: number): Promise<void> {
 const getOptions = () => ({
   cluster: 'prod',
   now: new Date(nowMs),
-  rpoMs: 120 * MINUTE_MS,
-  maxLagMs: 5 * MINUTE_MS,
+  overrides: { variable: { rpoMs: 120 * MINUTE_MS, maxLagMs: 5 * MINUTE_MS } },
 });
 const listCodes = ({ problemList }: StoreStatus): string[] => problemList.problems.map(({ code }) => code);
 const readProblems = async (): Promise<string[]> =>

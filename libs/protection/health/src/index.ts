@@ -17,3 +17,4 @@ export { type KeptSnapshot, type KeptSnapshots, toKeptSnapshot } from './kept-sn
 export { type StoredResult } from './stored-results.ts';
 export { decryptReading, encryptReading } from './encrypt-reading.ts';
 export { type MonitoredStatus, readStatusOnHost } from './host-monitor.ts';
+export { resolveEvidencePolicy } from './stored-evidence.ts';

@@ -360,7 +360,9 @@ describe('status, the units and the API', () => {
     [
       'retention and prune',
       async (cluster) => {
-        await applyForgetPlan(await planForget(cluster, { rules: { last: 38 } }));
+        await applyForgetPlan(
+          await planForget(cluster, { overrides: { option: { retention: { last: 38 } } } }),
+        );
         await prune(cluster.store, cluster.ring);
       },
     ],

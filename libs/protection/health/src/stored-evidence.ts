@@ -12,7 +12,6 @@ import { type DrillReport, isDrillReport, readNewestReports } from '@etcd-kloset
 import {
   type Cluster,
   type ClusterListing,
-  DEFAULT_POLICY,
   findKeyLosses,
   hasHostFiles,
   ignoreObjectError,
@@ -29,12 +28,14 @@ import {
   readRetirementTime,
   readSummaryAndEpoch,
   readTaskResults,
-  type RoutineDeletions,
   type SnapshotSummary,
   tableName,
   type TaskResults,
   type UnreadableSnapshot,
   withReadMemo,
+  type EffectivePolicy,
+  type PolicyOverrides,
+  resolvePolicy,
 } from '@etcd-kloset/kloset';
 import { reviewHistory } from '@etcd-kloset/retention';
 import { type BackupFailure, readBackupFailure } from './backup-failures.ts';
@@ -117,24 +118,17 @@ export interface StoredEvidence extends LockEvidence {
 
 export interface ReadOptions {
   readonly now: Date;
-  /** A list that is not empty replaces that of the stored policy. */
-  readonly routineDeletions?: RoutineDeletions | undefined;
-  /** Applies to a cluster without a stored policy. */
-  readonly massDeletion?: MassDeletionPolicy | undefined;
+  readonly overrides?: PolicyOverrides | undefined;
   /** The objects that have vanished or changed since a monitor's previous reading. */
   readonly lostNames?: readonly string[] | undefined;
 }
 
-export function chooseMassDeletionPolicy(
-  policy: ProtectionPolicy | undefined,
-  { massDeletion, routineDeletions }: ReadOptions,
-): MassDeletionPolicy {
-  const { ignoreNamespaces = [], ignorePrefixes = [] } = routineDeletions ?? {};
-  return {
-    ...(policy?.massDeletion ?? massDeletion ?? DEFAULT_POLICY.massDeletion),
-    ...(ignoreNamespaces.length > 0 && { ignoreNamespaces }),
-    ...(ignorePrefixes.length > 0 && { ignorePrefixes }),
-  };
+/** A monitor keeps only these two parts of the stored policy. */
+export function resolveEvidencePolicy(
+  { policy, ownerPolicy }: Pick<StoredEvidence, 'policy' | 'ownerPolicy'>,
+  overrides: PolicyOverrides | undefined,
+): EffectivePolicy {
+  return resolvePolicy({ policy, layers: ownerPolicy ? { owner: ownerPolicy } : {} }, { overrides });
 }
 
 /**
@@ -169,19 +163,18 @@ export async function readStoredEvidence(
   );
   const newestSnapshot = intactSnapshots.at(-1);
   const journal = await listJournal(cluster, { includeHidden: true });
-  const { stored, incidents, confirmations } = await reviewHistory(cluster, {
+  const { stored, effective, incidents, confirmations } = await reviewHistory(cluster, {
     listing,
     journal,
-    chooseRoutine: (policy) => chooseMassDeletionPolicy(policy, options),
+    overrides: options.overrides,
   });
   const { policy, layers, history } = stored;
-  const deletionPolicy = chooseMassDeletionPolicy(policy, options);
   const { massDeletions, keyLosses, lastLoggedDeletion } = await readOpenMassDeletions(
     cluster,
     intactSnapshots,
     hasChangeLog,
     now,
-    deletionPolicy,
+    effective.policy.massDeletion,
   );
   const taskResults = await readTaskResults(cluster, journal);
   const changeLogEvidence = await readChangeLogEvidence(

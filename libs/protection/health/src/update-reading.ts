@@ -45,10 +45,10 @@ import { lacksRequiredHostFiles } from './problems/host-files.ts';
 import { listProblems } from './problems/list-problems.ts';
 import { type ProblemCode } from './problems/problem-kinds.ts';
 import {
-  chooseMassDeletionPolicy,
   type ReadOptions,
   readStoredEvidence,
   type StoredEvidence,
+  resolveEvidencePolicy,
 } from './stored-evidence.ts';
 import { addKeptSnapshot, type KeptSnapshots, readKeptSnapshots } from './kept-snapshots.ts';
 import { addRestores, readStoredResults, type StoredResult } from './stored-results.ts';
@@ -237,7 +237,7 @@ async function advance(
     cluster,
     previous.changeLog,
     stored.changeLog,
-    chooseMassDeletionPolicy(stored.policy, options),
+    resolveEvidencePolicy(stored, options.overrides).policy.massDeletion,
   );
   if (advanced === undefined) return undefined;
   // Release 0.4 acknowledges a problem outside the journal.
@@ -327,7 +327,8 @@ function isOrdinarySuccessor(
     next.time >= newest.time &&
     Date.parse(next.time) <= +options.now + SKEW_MS &&
     isDeepStrictEqual(describe(next), describe(newest)) &&
-    findKeyLosses([newest, next], chooseMassDeletionPolicy(policy, options)).length === 0
+    findKeyLosses([newest, next], resolveEvidencePolicy({ policy }, options.overrides).policy.massDeletion)
+      .length === 0
   );
 }
 

@@ -72,8 +72,7 @@ export { mergeCredentials } from './registry/merge-credentials.ts';
 export { toEditableDefinition, parseDefinitionFromRequest } from './registry/parse-definition.ts';
 export {
   recordConfiguredPolicy,
-  findConfiguredPolicy,
-  selectAppliedPolicy,
+  toConfiguredOverrides,
   selectRetentionRules,
 } from './retention/configured-policy.ts';
 export { planRetention } from './retention/plan-retention.ts';

@@ -472,6 +472,16 @@ export {
   estimateReplayCost,
   MIN_REPLAY_LIMIT_BYTES,
 } from './change-log/replay-limit.ts';
+export {
+  type ClusterOverrides,
+  type EffectivePolicy,
+  KEEP_ALL,
+  type PolicyOverrides,
+  type PolicySource,
+  resolveClusterPolicy,
+  resolvePolicy,
+  type RetentionValues,
+} from './policy/effective-policy.ts';
 export { recordPolicy, signPolicyAgain, recordStoreRules } from './policy/record-policy.ts';
 export {
   readPolicy,
@@ -501,7 +511,8 @@ export {
   DEFAULT_POLICY,
   DEFAULT_SETUP_POLICY,
   type ProtectionPolicy,
-  withRoutineDeletions,
+  type PolicyValues,
+  withPolicyValues,
   DEFAULT_MAX_KEEP_FOR_MS,
   DEFAULT_KEEP_FOR_MS,
 } from './policy/protection-policy.ts';
@@ -590,7 +601,7 @@ export {
   readRejectedSnapshotIds,
 } from './policy/confirmations.ts';
 export { type ReadSummary, withSummaryCache } from './snapshots/summary-cache.ts';
-export { applyPolicyLock, choosePolicyLock, describeLongerLock, getPolicyLock } from './locks/policy-lock.ts';
+export { applyPolicyLock, choosePolicyLock, describeLongerLock } from './locks/policy-lock.ts';
 export { readCopyTimes, withCopyTimes } from './key-management/copy-times.ts';
 export { listDeletedClusters } from './journal/deleted-clusters.ts';
 export { isSameVersion } from './store/listing-mirror.ts';

@@ -90,12 +90,14 @@ async function maintainCluster(context: UnitContext): Promise<FailedTask[]> {
   if (dueTasks.has('retention')) dueTasks.add('replication').delete('prune');
   if (dueTasks.size === 0) report.note('no maintenance is due: the store has a recent result of every task');
 
-  // The host's own rules apply only if the store is known to have no policy.
-  const ownRules =
-    schedule !== undefined && policy === undefined
-      ? Object.entries(parseRetentionArguments(settings.retention)).filter(([, value]) => Boolean(value))
-      : [];
-  const rules = ownRules.length === 0 ? options.rules : { ...options.rules, ...Object.fromEntries(ownRules) };
+  const ownRules = Object.entries(parseRetentionArguments(settings.retention)).filter(([, value]) =>
+    Boolean(value),
+  );
+  const hostRules =
+    ownRules.length === 0 || schedule === undefined || policy !== undefined
+      ? undefined
+      : Object.fromEntries(ownRules);
+  const overrides = { ...options.overrides, hostRules };
   const failedTasks: FailedTask[] = [];
   const withCluster = (keyPurpose: StoreAccess['keyPurpose'], work: (cluster: Cluster) => Outcome): Outcome =>
     context.withCluster({ keyPurpose, clusterName, signal }, work);
@@ -104,8 +106,10 @@ async function maintainCluster(context: UnitContext): Promise<FailedTask[]> {
       withCluster(settings.prunes ? 'keep' : 'read', (cluster) => extendLocks(context, cluster, options)),
     replication: () => replicate(context),
     retention: () =>
-      withCluster('keep', (cluster) => applyRetention(context, cluster, { ...options, rules }, failedTasks)),
-    prune: () => withCluster('keep', (cluster) => prune(context, cluster, { ...options, rules: undefined })),
+      withCluster('keep', (cluster) =>
+        applyRetention(context, cluster, { ...options, overrides }, failedTasks),
+      ),
+    prune: () => withCluster('keep', (cluster) => prune(context, cluster, options, false)),
     check: () =>
       withCluster(options.readData ? 'decrypt' : 'read', (cluster) =>
         check(context, cluster, options, intervals.checkWithinMs),
@@ -151,9 +155,13 @@ export async function replicate(context: UnitContext): Outcome {
 async function extendLocks(
   { report, signal }: UnitContext,
   { store, ring, id }: Cluster,
-  { lockDays }: MaintenanceOptions,
+  { lockDays, overrides }: MaintenanceOptions,
 ): Outcome {
-  const result = await runLockTask(store, { ring, cluster: id, days: lockDays, signal }, report.warn);
+  const result = await runLockTask(
+    store,
+    { ring, cluster: id, days: lockDays, overrides, signal },
+    report.warn,
+  );
   report.note(`extended the locks of ${formatCountWithNoun(result.extended, 'object')}`);
   return findLockFailure(result);
 }
@@ -166,9 +174,9 @@ async function applyRetention(
   failedTasks: FailedTask[],
 ): Outcome {
   const { report, signal } = context;
-  const { rules, labels, snapshotIntervalMs, routineKeys } = options;
+  const { overrides, labels } = options;
   const cluster = { ...opened, store: withMarkersBufferedIfFull(withSharedChangeLogReads(opened.store)) };
-  const plan = await planForget(cluster, { rules, labels, snapshotIntervalMs, routineKeys, signal });
+  const plan = await planForget(cluster, { overrides, labels, signal });
   const forgottenIds = options.dryRun ? [] : await runRetentionTask(plan, report.warn, signal);
   report.note(`forgot ${formatCountWithNoun(forgottenIds.length, 'snapshot')}`);
   for (const id of plan.unreadable) report.warn(`snapshot ${id} cannot be read, so it is kept`);
@@ -184,20 +192,25 @@ async function applyRetention(
       isStored: true,
     });
   }
-  return prune(context, cluster, options);
+  return prune(
+    context,
+    cluster,
+    options,
+    (overrides.hostRules ?? overrides.variable?.retention) !== undefined,
+  );
 }
 
 async function prune(
   { report, signal }: UnitContext,
   { store, ring, id }: Cluster,
-  { rules, dryRun, keepChangeLogMs, routineKeys }: MaintenanceOptions,
+  { overrides, dryRun }: MaintenanceOptions,
+  skipsPolicyGrace: boolean,
 ): Outcome {
   const options = {
     clusterIds: new Set([id]),
-    skipsPolicyGrace: rules !== undefined,
+    skipsPolicyGrace,
     dryRun,
-    keepChangeLogMs,
-    routineKeys,
+    overrides,
     signal,
   };
   const [result] = (await runPruneTask(store, ring, options, report.warn)).clusters;

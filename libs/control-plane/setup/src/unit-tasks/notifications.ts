@@ -124,9 +124,10 @@ function notifyOfOutage(context: UnitContext, list: ProblemList): Promise<boolea
 }
 
 function toUnitPolicy({ readStatusOptions }: UnitContext): StatusOptions {
+  const options = readStatusOptions(new Date());
   return {
-    ...readStatusOptions(new Date()),
-    withoutPolicy: { warnDrillAgeMs: DRILL_REMINDER_MS },
+    ...options,
+    overrides: { ...options.overrides, defaults: { warnDrillAgeMs: DRILL_REMINDER_MS } },
     testsWritesAs: 'backup-host',
   };
 }

@@ -2,7 +2,13 @@ import { type BackupOptions } from '@etcd-kloset/backup';
 import { type DrillOptions } from '@etcd-kloset/drill';
 import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
 import { type StatusOptions } from '@etcd-kloset/health';
-import { type Cluster, type KeyRing, type SnapshotSummary, type Store } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  type KeyRing,
+  type SnapshotSummary,
+  type Store,
+  type PolicyOverrides,
+} from '@etcd-kloset/kloset';
 import { type ForgetOptions } from '@etcd-kloset/retention';
 import { type HostSettings } from '../host-settings.ts';
 
@@ -15,11 +21,8 @@ export interface StoreAccess {
 }
 
 /** The settings of backup.env that apply to maintenance. */
-export interface MaintenanceOptions extends Pick<
-  ForgetOptions,
-  'rules' | 'labels' | 'snapshotIntervalMs' | 'routineKeys'
-> {
-  readonly keepChangeLogMs: number | undefined;
+export interface MaintenanceOptions extends Pick<ForgetOptions, 'labels'> {
+  readonly overrides: PolicyOverrides;
   readonly dryRun: boolean;
   readonly lockDays: number | undefined;
   readonly readData: boolean;

@@ -80,7 +80,7 @@ async function record({
   return id;
 }
 async function listRequiredBases(): Promise<string[]> {
-  const { decisions } = await planForget(cluster, { rules: { last: 1 } });
+  const { decisions } = await planForget(cluster, { overrides: { option: { retention: { last: 1 } } } });
   return decisions.filter(({ reasons }) => reasons.includes('followed')).map(({ snapshot }) => snapshot.id);
 }
 const left = async (): Promise<string[]> => (await listSegments(cluster)).map(({ id }) => id);
@@ -104,10 +104,12 @@ describe('pruning the change log', () => {
     pass(1);
     expect(await run({ dryRun: true })).toMatchObject({ followed: 1, freed: { objects: 1 } });
     expect(await left()).toHaveLength(2);
-    expect(await run({ keepChangeLogMs: 200 * HOUR })).toMatchObject({ followed: 0 });
+    expect(await run({ overrides: { option: { recoveryWindowMs: 200 * HOUR } } })).toMatchObject({
+      followed: 0,
+    });
     expect(await run()).toMatchObject({ followed: 1, freed: { objects: 1 }, stopped: undefined });
     expect(await left()).toEqual([later]);
-    expect(await run({ keepChangeLogMs: 0 })).toMatchObject({ followed: 1 });
+    expect(await run({ overrides: { option: { recoveryWindowMs: 0 } } })).toMatchObject({ followed: 1 });
     expect(await left()).toEqual([]);
   });
 
@@ -127,7 +129,7 @@ describe('pruning the change log', () => {
       removed: [bases[1]],
       kept: expect.arrayContaining([{ snapshot: bases[0], reasons: ['followed'] }]) as unknown,
     });
-    await prune(host.store, host.ring, { keepChangeLogMs: 0 });
+    await prune(host.store, host.ring, { overrides: { option: { recoveryWindowMs: 0 } } });
     expect(await left()).toEqual(segments);
   });
 
@@ -205,8 +207,11 @@ describe('pruning the change log', () => {
         pass(24);
         await record();
         await follow();
-        await applyForgetPlan(await planForget(cluster, { rules: { last: 1 } }), clock.now);
-        await run({ choosePolicy: () => ({ ...DEFAULT_POLICY, massDeletion }) });
+        await applyForgetPlan(
+          await planForget(cluster, { overrides: { option: { retention: { last: 1 } } } }),
+          clock.now,
+        );
+        await run({ overrides: { configuration: { massDeletion } } });
       }
     };
     await passDays(13);
@@ -244,7 +249,10 @@ describe('pruning the change log', () => {
       written.push({ revision: main, at: +clock.now });
       pass(3);
       if (step % 4 !== 3) continue;
-      await applyForgetPlan(await planForget(cluster, { rules: { last: 2 } }), clock.now);
+      await applyForgetPlan(
+        await planForget(cluster, { overrides: { option: { retention: { last: 2 } } } }),
+        clock.now,
+      );
       await run();
       const kept = (await listSnapshots([cluster])).snapshots.map(({ summary }) => summary);
       const pointsByBase = Map.groupBy(
@@ -262,7 +270,10 @@ describe('pruning the change log', () => {
     }
     pass(2 * 168);
     await run();
-    await applyForgetPlan(await planForget(cluster, { rules: { last: 2 } }), clock.now);
+    await applyForgetPlan(
+      await planForget(cluster, { overrides: { option: { retention: { last: 2 } } } }),
+      clock.now,
+    );
     await run();
     expect((await listSnapshots([cluster])).snapshots).toHaveLength(2);
   });

@@ -7,12 +7,13 @@ import {
   listJournal,
   readPolicy,
   recordPolicy,
+  resolvePolicy,
 } from '@etcd-kloset/kloset';
 import { createMemoryStorage, newStore } from '@etcd-kloset/kloset/testing';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { buildConfigurationFromObject } from '../config/load-configuration.ts';
 import { type Logger } from '../logs/logger.ts';
-import { recordConfiguredPolicy, selectAppliedPolicy } from './configured-policy.ts';
+import { recordConfiguredPolicy, toConfiguredOverrides } from './configured-policy.ts';
 
 const config = buildConfigurationFromObject({
   stores: {
@@ -43,8 +44,11 @@ async function createCluster() {
     owner,
     worker: { ...owner, ring: createCredentialRing(issueMaintenanceCredential(bundle)) },
     writer: { ...owner, ring: createCredentialRing(issueWriterCredential(bundle)) },
-    readRules: async (name: string, definition?: ClusterDefinition) =>
-      selectAppliedPolicy(config, name, definition, await readPolicy(owner)).retention,
+    readRules: async (name: string, definition?: ClusterDefinition) => {
+      const stored = await readPolicy(owner);
+      const overrides = toConfiguredOverrides(config, name, definition, stored);
+      return resolvePolicy(stored, { overrides }).policy.retention;
+    },
   };
 }
 

@@ -10,12 +10,12 @@ import {
   recordPolicy,
   type RetentionRules,
   type StoredPolicy,
-  strengthenPolicy,
   resolveLayers,
   foldLayers,
   withStoreRules,
   describePolicy,
   recordStoreRules,
+  type PolicyOverrides,
 } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
 import { hasLabels } from '../auth/authorize.ts';
@@ -54,18 +54,6 @@ function isOnlyLabelled(definition: ClusterDefinition): boolean {
   return definition.origin === 'store' && backsItselfUp(definition);
 }
 
-/** Returns the policy of a cluster that the configuration governs. It applies before the maintenance worker has recorded it. */
-export function findConfiguredPolicy(
-  config: Stores,
-  store: string,
-  definition: ClusterDefinition | undefined,
-  { policy, owner }: Readonly<Record<'policy' | 'owner', ProtectionPolicy | undefined>>,
-): ProtectionPolicy | undefined {
-  if (!isConfigured(store, definition, { policy })) return undefined;
-  const configured = buildConfiguredPolicy(config, store, definition);
-  return owner ? strengthenPolicy(owner, configured) : configured;
-}
-
 /** Whether the configuration is the source of a cluster's policy in this store. Otherwise its hosts or a user record it. */
 function isConfigured(
   store: string,
@@ -83,40 +71,45 @@ function selectStoreRules(
   config: Stores,
   store: string,
   definition: ClusterDefinition | undefined,
-  stored: StoredPolicy,
+  stored: Pick<StoredPolicy, 'policy'> & Partial<StoredPolicy>,
 ): ProtectionPolicy | undefined {
   if (stored.signer === undefined || isConfigured(store, definition, stored)) return undefined;
   // The source's policy must not shorten the retention of a replication target.
   const isTarget =
-    !stored.isReplica && Object.values(config.stores).some(({ replicateTo }) => replicateTo.includes(store));
+    stored.isReplica !== true &&
+    Object.values(config.stores).some(({ replicateTo }) => replicateTo.includes(store));
   if (stored.signer !== 'writer' && !isTarget && definition?.retention === undefined) return undefined;
   const { retention, recoveryWindowMs } = buildConfiguredPolicy(config, store, definition);
   return { ...DEFAULT_POLICY, retention, recoveryWindowMs };
 }
 
 /**
- * The policy by which the services delete a cluster's data from a store. It never keeps less than the owner's. A cluster
- * with neither a definition nor a stored policy keeps all snapshots, because nobody has reviewed the store's rules for it.
+ * Turns the configuration into the overrides of a cluster's policy in a store, which apply before the maintenance worker has
+ * recorded them. A cluster with neither a definition nor a stored policy keeps all snapshots, because nobody has reviewed the
+ * store's rules for it.
  */
-export function selectAppliedPolicy(
+export function toConfiguredOverrides(
   config: Stores,
   store: string,
   definition: ClusterDefinition | undefined,
-  stored: StoredPolicy,
-): ProtectionPolicy {
-  const governing = findConfiguredPolicy(config, store, definition, {
-    policy: stored.policy,
-    owner: stored.layers.owner,
-  });
-  if (governing !== undefined) return governing;
-  const configured = buildConfiguredPolicy(config, store, definition);
-  const recorded = resolveLayers(foldLayers(stored.history));
-  const applied = withStoreRules(recorded, selectStoreRules(config, store, definition, stored));
-  if (applied !== undefined) return applied;
-  if (definition?.retention !== undefined) return configured;
-  return definition === undefined || definition.origin === 'discovered' || isOnlyLabelled(definition)
-    ? { ...configured, retention: undefined }
-    : configured;
+  stored: Pick<StoredPolicy, 'policy'> & Partial<StoredPolicy>,
+): PolicyOverrides {
+  const { channels: _, credentials: __, ...configured } = buildConfiguredPolicy(config, store, definition);
+  if (isConfigured(store, definition, stored)) return { configuration: configured };
+  if (stored.policy === undefined) {
+    const isUnreviewed =
+      definition === undefined ||
+      (definition.retention === undefined &&
+        (definition.origin === 'discovered' || isOnlyLabelled(definition)));
+    return { configuration: isUnreviewed ? { ...configured, retention: undefined } : configured };
+  }
+  // A monitor does not keep the policy's entries, so it shows the rules that the worker has recorded.
+  if (stored.history === undefined) return {};
+  const { retention, recoveryWindowMs } = withStoreRules(
+    resolveLayers(foldLayers(stored.history)),
+    selectStoreRules(config, store, definition, stored),
+  )!;
+  return { configuration: { retention, recoveryWindowMs } };
 }
 
 interface RecordingResult {

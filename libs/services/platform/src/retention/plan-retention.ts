@@ -5,13 +5,14 @@ import {
   readPolicy,
   snapshotRecordName,
   type SnapshotSummary,
+  resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
 
 import { type ForgetPlan, planForget, listDueCopies } from '@etcd-kloset/retention';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { type Configuration } from '../config/configuration.ts';
 import { type StorePool } from '../stores/store-pool.ts';
-import { selectAppliedPolicy, selectRetentionRules } from './configured-policy.ts';
+import { toConfiguredOverrides, selectRetentionRules } from './configured-policy.ts';
 
 interface PlannedRetention {
   readonly rules: RetentionRules;
@@ -44,12 +45,13 @@ export async function planRetention(
   definition: ClusterDefinition | undefined,
   signal?: AbortSignal,
 ): Promise<PlannedRetention | undefined> {
-  const policy = selectAppliedPolicy(context.config, store, definition, await readPolicy(cluster));
-  const rules = policy.retention;
+  const stored = await readPolicy(cluster);
+  const overrides = toConfiguredOverrides(context.config, store, definition, stored);
+  const rules = resolveClusterPolicy(cluster, stored, overrides).policy.retention;
   if (rules === undefined) return undefined;
 
   const plan = await planForget(cluster, {
-    policy,
+    overrides,
     // The targets themselves are more current than the stored result of replication.
     findAwaitedIds:
       context.config.stores[store]!.replicateTo.length === 0

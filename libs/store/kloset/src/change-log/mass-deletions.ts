@@ -37,6 +37,7 @@ import {
 } from './routine-deletions.ts';
 import { readSegmentOutlines } from './segment-header-summaries.ts';
 import { type SegmentActivity } from './segment-schema.ts';
+import { MASS_DELETION_LIMITS } from '../policy/policy-settings.ts';
 
 export interface MassDeletionPolicy extends RoutineDeletions {
   /** The minimum number of deleted keys. Both this threshold and the percentage threshold must be reached within five minutes. */
@@ -46,7 +47,10 @@ export interface MassDeletionPolicy extends RoutineDeletions {
   readonly hold: number;
 }
 
-export const DEFAULT_MASS_DELETION_THRESHOLDS = { minKeys: 20, minPercent: 2 } as const;
+export const DEFAULT_MASS_DELETION_THRESHOLDS = {
+  minKeys: MASS_DELETION_LIMITS.minKeys.default,
+  minPercent: MASS_DELETION_LIMITS.minPercent.default,
+} as const;
 
 export interface MassDeletion {
   /** The start of the mass deletion's first minute. The period lasts until the end of its last minute. */

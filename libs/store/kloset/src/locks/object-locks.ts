@@ -22,6 +22,7 @@ import { type Store, readStoreClock } from '../store/store.ts';
 import { listNeededSegments } from './list-needed-segments.ts';
 import { computeLockSchedule, type LockSchedule } from './lock-schedule.ts';
 import { type ClusterLockPlan, type DecideLocks, planClusterLocks } from './plan-cluster-locks.ts';
+import { resolvePolicy } from '../policy/effective-policy.ts';
 
 /** Lock requests run concurrently, because they are small and a store has tens of thousands of objects. */
 const REQUEST_CONCURRENCY = 8;
@@ -127,7 +128,7 @@ async function visitLocks(
           state,
           computeLockSchedule(days!, needed.share ?? 'whole', now),
           cluster,
-          inheritedLock?.mode ?? plan?.decision.policyLock?.mode,
+          inheritedLock?.mode ?? plan?.decision.effective.policy.lock?.mode,
         );
       });
     // All clusters need the root files, so those get the longest period.
@@ -284,8 +285,11 @@ export async function lockNeededObjects(
 
   await visitLocks({ storage }, decide, { ...options, now: () => now }, before, {
     async chooseDays(plan) {
-      const policyDays = plan?.decision.policyLock?.days;
-      const requestedDays = options.days ?? Math.max(policyDays ?? 0, addressDays ?? 0);
+      const { policy, findSource, refusedLockDays } =
+        plan?.decision.effective ??
+        resolvePolicy({ policy: undefined }, { addressLock: lock.requestedTerms });
+      const policyDays = findSource('lock') === 'address' ? undefined : policy.lock?.days;
+      const requestedDays = options.days ?? refusedLockDays ?? policy.lock?.days ?? 0;
       const isRefused =
         policyDays !== undefined &&
         requestedDays > policyDays &&

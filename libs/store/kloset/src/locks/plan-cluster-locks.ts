@@ -12,7 +12,7 @@ import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
 import { type Store } from '../store/store.ts';
 import { listVersionedObjects, type VersionedObject } from './stored-versions.ts';
 import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
-import { type LockTerms } from '@etcd-kloset/storage';
+import { type EffectivePolicy } from '../policy/effective-policy.ts';
 
 export interface ClusterLockPlan extends Pick<Cluster, 'store' | 'id'> {
   /** Undefined without a key for this cluster. No decision can be verified then, so everything is kept. */
@@ -32,8 +32,7 @@ interface LockDecision {
   readonly changeLogSinceMs: number;
   /** Future restore points build on the segments from this time on. */
   readonly openSinceMs: number;
-  /** The lock period in the stored policy. */
-  readonly policyLock: LockTerms | undefined;
+  readonly effective: EffectivePolicy;
 }
 
 export type DecideLocks = (

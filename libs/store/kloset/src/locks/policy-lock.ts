@@ -7,12 +7,8 @@ import { ignoreObjectError } from '../errors.ts';
 import { journalPrefix, parseIdTime } from '../format/object-names.ts';
 import { toJournalObject } from '../journal/journal.ts';
 import { listWitnessedPolicyIds } from '../journal/prune-fence.ts';
-import { readPolicy, type StoredPolicy } from '../policy/read-policy.ts';
-
-/** Nobody can shorten a compliance lock, so a weaker key must not lengthen the owner's period. */
-export function getPolicyLock({ layers, policy }: StoredPolicy): LockTerms | undefined {
-  return (layers.owner ?? policy)?.lock;
-}
+import { readPolicy } from '../policy/read-policy.ts';
+import { resolveClusterPolicy } from '../policy/effective-policy.ts';
 
 /** Makes a storage lock all its new objects as {@link choosePolicyLock} says. @throws StorageError */
 export async function applyPolicyLock(cluster: Cluster, warn: (sentence: string) => void): Promise<void> {
@@ -43,11 +39,9 @@ export async function choosePolicyLock(
       toJournalObject({ name: journalPrefix(cluster.id) + id, size: 0, modified: parseIdTime(id) }, false) ??
       [],
   );
-  const terms = getPolicyLock(await readPolicy(cluster, journal));
-  if (terms === undefined || (requestedTerms !== undefined && requestedTerms.days <= terms.days))
-    return undefined;
-  if (requestedTerms !== undefined) warn(describeLongerLock(requestedTerms.days, terms.days));
-  return { mode: requestedTerms?.mode ?? terms.mode, days: terms.days };
+  const { firstLock, refusedLockDays } = resolveClusterPolicy(cluster, await readPolicy(cluster, journal));
+  if (refusedLockDays !== undefined) warn(describeLongerLock(refusedLockDays, firstLock!.days));
+  return firstLock?.days === requestedTerms?.days ? undefined : firstLock;
 }
 
 export function describeLongerLock(addressDays: number, policyDays: number): string {

@@ -4,12 +4,16 @@ import {
   type DurationName,
   type DurationSetting,
   type RetentionRules,
+  LOCK_SETTING,
+  mapRows,
+  MASS_DELETION_LIMITS,
+  ROUTINE_DELETION_LISTS,
 } from './policy-settings.ts';
 import { formatRetentionRules, mergeRulesKeepingMost } from './retention-rules.ts';
 import { type ProtectionPolicy } from './protection-policy.ts';
 import { formatCountWithNoun } from '@etcd-kloset/errors';
 
-type SettingName = keyof ProtectionPolicy;
+export type SettingName = keyof ProtectionPolicy;
 
 interface Setting<Value> {
   readonly label: string;
@@ -76,9 +80,8 @@ const SETTINGS: { readonly [Name in SettingName]: Setting<ProtectionPolicy[Name]
     format: (rules) => (rules ? formatRulesInWords(rules) : 'keep everything'),
     strengthen: (signed, requested) => signed && requested && mergeRulesKeepingMost(signed, requested),
   },
-  // A weaker key cannot lengthen the lock period, because even the owner could not reverse the resulting locks.
   lock: {
-    label: 'lock period',
+    label: LOCK_SETTING.label,
     format: (lock) => (lock ? `${formatCountWithNoun(lock.days, 'day')} (${lock.mode})` : 'none'),
     strengthen: keepSigned,
   },
@@ -92,11 +95,10 @@ const SETTINGS: { readonly [Name in SettingName]: Setting<ProtectionPolicy[Name]
       return `${minKeys} keys and ${minPercent}%, held for ${formatInWords(hold)}${routine.length === 0 ? '' : `, except ${formatNames(routine)}`}`;
     },
     strengthen: (signed, requested) => ({
-      minKeys: Math.min(signed.minKeys, requested.minKeys),
-      minPercent: Math.min(signed.minPercent, requested.minPercent),
-      hold: Math.max(signed.hold, requested.hold),
-      ignoreNamespaces: intersect(signed.ignoreNamespaces, requested.ignoreNamespaces),
-      ignorePrefixes: intersect(signed.ignorePrefixes, requested.ignorePrefixes),
+      ...mapRows(MASS_DELETION_LIMITS, ({ stricter }, name) =>
+        (stricter === 'lower' ? Math.min : Math.max)(signed[name], requested[name]),
+      ),
+      ...mapRows(ROUTINE_DELETION_LISTS, (_, name) => intersect(signed[name], requested[name])),
     }),
   },
   channels: { label: 'channels', format: formatNames, strengthen: keepSigned },
@@ -112,11 +114,13 @@ export function strengthenPolicy(signed: ProtectionPolicy, requested: Protection
   return Object.fromEntries(SETTING_NAMES.map((name) => [name, strengthen(name)])) as ProtectionPolicy;
 }
 
-/** Returns the label and the text of each setting. */
-export function describePolicy(policy: ProtectionPolicy): [string, string][] {
-  const format = <Name extends SettingName>(name: Name, value: ProtectionPolicy[Name]): string =>
-    SETTINGS[name].format(value);
-  return SETTING_NAMES.map((name) => [SETTINGS[name].label, format(name, policy[name])]);
+export function formatSetting<Name extends SettingName>(policy: ProtectionPolicy, name: Name): string {
+  return SETTINGS[name].format(policy[name]);
+}
+
+/** Returns the label, the text and the name of each setting. */
+export function describePolicy(policy: ProtectionPolicy): [string, string, SettingName][] {
+  return SETTING_NAMES.map((name) => [SETTINGS[name].label, formatSetting(policy, name), name]);
 }
 
 export interface PolicyChange {
@@ -126,7 +130,7 @@ export interface PolicyChange {
 }
 
 export function listPolicyChanges(before: ProtectionPolicy, after: ProtectionPolicy): PolicyChange[] {
-  const textsAfter = new Map(describePolicy(after));
+  const textsAfter = new Map(describePolicy(after).map(([label, text]) => [label, text]));
   return describePolicy(before)
     .map(([setting, from]) => ({ setting, from, to: textsAfter.get(setting)! }))
     .filter(({ from, to }) => from !== to);
@@ -134,7 +138,9 @@ export function listPolicyChanges(before: ProtectionPolicy, after: ProtectionPol
 
 /** Returns the requested changes that need a key as strong as the signer's. */
 export function listRefusedChanges(signed: ProtectionPolicy, requested: ProtectionPolicy): PolicyChange[] {
-  const permittedTexts = new Map(describePolicy(strengthenPolicy(signed, requested)));
+  const permittedTexts = new Map(
+    describePolicy(strengthenPolicy(signed, requested)).map(([label, text]) => [label, text]),
+  );
   return listPolicyChanges(signed, requested).filter(({ setting, to }) => to !== permittedTexts.get(setting));
 }
 

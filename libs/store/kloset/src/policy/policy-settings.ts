@@ -1,7 +1,7 @@
 /*
- * Declares each duration and each retention rule of a policy once. The stored format, the comparison of policies, the options
- * of the commands, the configuration file and the API are derived from these rows. This file imports only the units of time,
- * so that the help of a command does not load the store's code.
+ * Declares each duration, the lock, the settings for mass deletions and each retention rule of a policy once. The stored format,
+ * the comparison of policies, the options of the commands, the configuration file and the API are derived from these rows. This
+ * file imports only the units of time, so that the help of a command does not load the store's code.
  */
 import { DAY_MS, HOUR_MS } from '@etcd-kloset/timing';
 
@@ -160,6 +160,67 @@ const LIMIT_NAMES = DURATION_ROWS.flatMap(([name, { statusHelp }]) =>
 /** Builds an object with one value for each limit. */
 export function mapLimits<Value>(choose: (name: LimitName) => Value): Record<LimitName, Value> {
   return Object.fromEntries(LIMIT_NAMES.map((name) => [name, choose(name)])) as Record<LimitName, Value>;
+}
+
+/** The `lock=` of a store's address gives it. A weaker key cannot lengthen it, because even the owner could not reverse the locks. */
+export const LOCK_SETTING = {
+  label: 'lock period',
+  modes: ['governance', 'compliance'],
+} as const;
+
+/** The numbers in `massDeletion`. Each `about` is the description in the configuration's reference. */
+export const MASS_DELETION_LIMITS = {
+  minKeys: {
+    about:
+      'The minimum number of keys deleted within five minutes. Routine kinds, such as events, leases and pods, do not count.',
+    stricter: 'lower',
+    default: 20,
+    min: 1,
+    max: 1_000_000_000,
+  },
+  minPercent: {
+    about:
+      'The minimum number of deleted keys, as a percentage of the live keys. The loss of most keys is reported whatever the thresholds.',
+    stricter: 'lower',
+    default: 2,
+    min: 0,
+    max: 100,
+  },
+  hold: {
+    about: 'How long prune keeps the restore point before a mass deletion, and the change log since then.',
+    stricter: 'higher',
+    default: 14 * DAY_MS,
+    min: 0,
+    max: 36_600 * DAY_MS,
+  },
+} as const;
+
+/** The lists of routine deletions in `massDeletion`. A list with fewer patterns is stricter. */
+export const ROUTINE_DELETION_LISTS = {
+  ignoreNamespaces: {
+    about:
+      'The namespaces whose deletion is routine, such as `ci-*`. Any other deleted namespace is reported, whatever its size.',
+    option: 'ignoreNamespace',
+    help: 'treat deletions in these namespaces as routine, such as ci-*',
+  },
+  ignorePrefixes: {
+    about:
+      'The folders of keys outside Kubernetes in which deletions are routine, such as `/ci/run-*/`. They have at most three levels.',
+    option: 'ignorePrefix',
+    help: 'treat deletions in these folders of keys as routine, such as /ci/run-*/',
+  },
+} as const;
+
+/** Builds an object with one value for each row of a table. */
+export function mapRows<Rows extends object, Value>(
+  rows: Rows,
+  choose: (row: Rows[keyof Rows], name: keyof Rows) => Value,
+): Record<keyof Rows, Value> {
+  const names = Object.keys(rows) as (keyof Rows)[];
+  return Object.fromEntries(names.map((name) => [name, choose(rows[name], name)])) as Record<
+    keyof Rows,
+    Value
+  >;
 }
 
 /** The periods of the retention rules, as in restic, each with its unit. */

@@ -1,7 +1,6 @@
 /* The one definition of how a cluster is protected. See "Policy" in docs/reference/store-format.md. */
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
 import * as z from 'zod';
-import { DEFAULT_MASS_DELETION_THRESHOLDS } from '../change-log/mass-deletions.ts';
 import {
   DURATION_ROWS,
   DURATION_SETTINGS,
@@ -9,9 +8,12 @@ import {
   type DurationsWith,
   mapCountRules,
   type RetentionRules,
+  LOCK_SETTING,
+  mapRows,
+  MASS_DELETION_LIMITS,
+  ROUTINE_DELETION_LISTS,
 } from './policy-settings.ts';
 import { areRetentionRulesValid } from './retention-rules.ts';
-import { type RoutineDeletions } from '../change-log/routine-deletions.ts';
 
 const duration = (minMs = 1) =>
   z
@@ -42,14 +44,11 @@ export const protectionPolicySchema = z.object({
   schedule: z.object({ cron: z.string(), timeZone: z.string(), paused: z.boolean() }).optional(),
   /** Without rules, every snapshot is kept. */
   retention: retentionSchema.optional(),
-  lock: z.object({ mode: z.enum(['governance', 'compliance']), days: z.number().positive() }).optional(),
+  lock: z.object({ mode: z.enum(LOCK_SETTING.modes), days: z.number().positive() }).optional(),
   /** See `MassDeletionPolicy`. */
   massDeletion: z.object({
-    minKeys: z.number().min(1),
-    minPercent: z.number().min(0).max(100),
-    hold: duration(0),
-    ignoreNamespaces: names.optional(),
-    ignorePrefixes: names.optional(),
+    ...mapRows(MASS_DELETION_LIMITS, ({ min, max }) => z.number().min(min).max(max)),
+    ...mapRows(ROUTINE_DELETION_LISTS, () => names.optional()),
   }),
   /** The names of the notification channels, without their addresses or secrets. */
   channels: names,
@@ -69,8 +68,7 @@ export const DEFAULT_POLICY: ProtectionPolicy = {
   ...(Object.fromEntries(
     DURATION_ROWS.flatMap(([name, { isRequired, defaultMs }]) => (isRequired ? [[name, defaultMs]] : [])),
   ) as Record<RequiredDuration, number>),
-  massDeletion: { ...DEFAULT_MASS_DELETION_THRESHOLDS, hold: 14 * DAY_MS },
-
+  massDeletion: mapRows(MASS_DELETION_LIMITS, (row) => row.default),
   channels: [],
   credentials: [],
 };
@@ -87,14 +85,11 @@ export const DEFAULT_SETUP_POLICY = {
   retention: { hourly: 48, daily: 14, weekly: 8, monthly: 12 },
 } as const satisfies ProtectionPolicy;
 
-/** Replaces those lists of routine deletions that the user's options give. */
-export function withRoutineDeletions<Stored extends RoutineDeletions>(
-  stored: Stored,
-  given: RoutineDeletions = {},
-): Stored {
-  return {
-    ...stored,
-    ...(given.ignoreNamespaces?.length && { ignoreNamespaces: given.ignoreNamespaces }),
-    ...(given.ignorePrefixes?.length && { ignorePrefixes: given.ignorePrefixes }),
-  };
+/** Some values of a policy. A value that is present but undefined removes a setting. */
+export type PolicyValues = Partial<Omit<ProtectionPolicy, 'massDeletion'>> & {
+  readonly massDeletion?: Partial<ProtectionPolicy['massDeletion']>;
+};
+
+export function withPolicyValues(policy: ProtectionPolicy, values: PolicyValues = {}): ProtectionPolicy {
+  return { ...policy, ...values, massDeletion: { ...policy.massDeletion, ...values.massDeletion } };
 }

@@ -25,7 +25,7 @@ import { journalPrefix } from '../format/object-names.ts';
 
 export type PolicyLayers = Readonly<Partial<Record<KeyRole, ProtectionPolicy>>>;
 
-const STRONGEST_FIRST = ['owner', 'keeper', 'writer'] as const;
+export const STRONGEST_FIRST = ['owner', 'keeper', 'writer'] as const;
 const schema = z.partialRecord(z.enum(STRONGEST_FIRST), protectionPolicySchema);
 
 export const POLICY_ENTRY: JournalEntryType<PolicyLayers> = { name: 'policy', schema };
@@ -194,6 +194,6 @@ export function getDeletionPolicy({
   policy,
   signer,
   storeRules,
-}: StoredPolicy): ProtectionPolicy | undefined {
+}: Pick<StoredPolicy, 'policy'> & Partial<StoredPolicy>): ProtectionPolicy | undefined {
   return signer === 'writer' && storeRules === undefined ? undefined : policy;
 }

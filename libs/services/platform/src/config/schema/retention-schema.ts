@@ -1,8 +1,15 @@
-import { DEFAULT_MASS_DELETION_THRESHOLDS, isPrefixPattern, PREFIX_PATTERN_RULE } from '@etcd-kloset/kloset';
+import { isPrefixPattern, PREFIX_PATTERN_RULE, formatPolicyDuration } from '@etcd-kloset/kloset';
 import * as z from 'zod';
 import { labelsSchema, timeZoneSchema } from '../definition-schema.ts';
 import { durationSchema, textSchema, booleanSchema, integerSchema } from './scalars.ts';
-import { mapKeepNames, PERIOD_UNITS, PERIODS } from '@etcd-kloset/kloset/policy-settings';
+import {
+  mapKeepNames,
+  PERIOD_UNITS,
+  PERIODS,
+  mapRows,
+  MASS_DELETION_LIMITS,
+  ROUTINE_DELETION_LISTS,
+} from '@etcd-kloset/kloset/policy-settings';
 import { buildDurationSchemas } from './policy-settings-schema.ts';
 
 const keepCountSchema = (period: string) =>
@@ -65,31 +72,25 @@ export const maintenanceSchema = z
   .prefault({})
   .meta({ description: 'The scheduled work of the maintenance and drill workers.' });
 
+const { hold, ...thresholds } = MASS_DELETION_LIMITS;
+const PATTERN_SCHEMAS = {
+  ignoreNamespaces: z
+    .string()
+    .regex(/^[a-z0-9*-]{1,63}$/, 'must be the name of a namespace, which may contain *'),
+  ignorePrefixes: z.string().refine(isPrefixPattern, PREFIX_PATTERN_RULE),
+};
+
 export const massDeletionSchema = z
   .strictObject({
-    minKeys: integerSchema(1, 1_000_000_000).prefault(DEFAULT_MASS_DELETION_THRESHOLDS.minKeys).meta({
-      description:
-        'The minimum number of keys deleted within five minutes. Routine kinds, such as events, leases and pods, do not count.',
-    }),
-    minPercent: integerSchema(0, 100).prefault(DEFAULT_MASS_DELETION_THRESHOLDS.minPercent).meta({
-      description:
-        'The minimum number of deleted keys, as a percentage of the live keys. The loss of most keys is reported whatever the thresholds.',
-    }),
-    ignoreNamespaces: z
-      .array(z.string().regex(/^[a-z0-9*-]{1,63}$/, 'must be the name of a namespace, which may contain *'))
-      .prefault([])
-      .meta({
-        description:
-          'The namespaces whose deletion is routine, such as `ci-*`. Any other deleted namespace is reported, whatever its size.',
-      }),
-    ignorePrefixes: z.array(z.string().refine(isPrefixPattern, PREFIX_PATTERN_RULE)).prefault([]).meta({
-      description:
-        'The folders of keys outside Kubernetes in which deletions are routine, such as `/ci/run-*/`. They have at most three levels.',
-    }),
-    hold: durationSchema('0s', '366d').prefault('14d').meta({
-      description:
-        'How long prune keeps the restore point before a mass deletion, and the change log since then.',
-    }),
+    ...mapRows(thresholds, (row) =>
+      integerSchema(row.min, row.max).prefault(row.default).meta({ description: row.about }),
+    ),
+    ...mapRows(ROUTINE_DELETION_LISTS, ({ about }, name) =>
+      z.array(PATTERN_SCHEMAS[name]).prefault([]).meta({ description: about }),
+    ),
+    hold: durationSchema('0s', '366d')
+      .prefault(formatPolicyDuration(hold.default))
+      .meta({ description: hold.about }),
   })
   .prefault({})
   .meta({
