@@ -14,6 +14,10 @@ const [FAILED, RECOVERED] = [
   formatTitle('critical', 'Backup failed'),
   formatTitle('resolved', 'Backup failed'),
 ];
+const [FAILED_WITH_REASON, RECOVERED_WITH_REASON] = [
+  `${FAILED}: etcd does not answer`,
+  `${RECOVERED}: etcd does not answer`,
+];
 const [ROTATING, ROTATED] = [
   formatTitle('warning', 'Old key still in use'),
   formatTitle('resolved', 'Old key still in use'),
@@ -73,8 +77,10 @@ const DAYS: readonly { readonly work: () => Promise<void> | void; readonly messa
       await addCluster('new');
       await removeCluster('old');
       disconnect('south');
+      // An API that has never reached this etcd leaves the report to the backup.
+      await keys.run(['api']);
     },
-    messages: [FAILED],
+    messages: [FAILED_WITH_REASON],
   },
   {
     async work() {
@@ -82,7 +88,7 @@ const DAYS: readonly { readonly work: () => Promise<void> | void; readonly messa
       await site.awaitRound();
       await reconnect('south');
     },
-    messages: [RECOVERED],
+    messages: [RECOVERED_WITH_REASON],
   },
   {
     async work() {
@@ -148,7 +154,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'an ordinary we
       const expected: string[] = [];
       // PagerDuty gets no warnings.
       const listExpected = (channel: string): string[] =>
-        expected.filter((title) => channel !== 'pager' || [FAILED, RECOVERED].includes(title));
+        expected.filter((title) => channel !== 'pager' || ![ROTATING, ROTATED].includes(title));
       for (const [index, { work, messages }] of DAYS.entries()) {
         await work();
         await site.client.put('/k/0', `day ${index + 1}`);

@@ -65,7 +65,7 @@ describe('the commands of the Kubernetes installation page', () => {
       5000,
     );
     expect(JSON.parse(message)).toMatchObject({
-      text: expect.stringContaining('Backup failed (cluster "broken")') as string,
+      text: expect.stringContaining('Backup failed: etcd does not answer (cluster "broken")') as string,
       blocks: expect.any(Array) as unknown[],
     });
   });

@@ -1,7 +1,8 @@
 /* What the hosts of `setup` report while etcd's members change. The cluster campaign repeats this on real hosts. */
-import { renameSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { startCommand } from './support/command.ts';
 import { HostUnits } from './support/monitoring/host-units.ts';
 import { Installation, MINUTE_MS } from './support/monitoring/installation.ts';
 
@@ -42,14 +43,16 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'three hosts', 
 
   it("report a dead member although another host's problem is open", async () => {
     units.variables[hosts[1]] = { ETCD_KLOSET_SPOOL_DIR: path.join(site.folder, 'absent') };
-    expect(await monitorUntilSettled()).toEqual(['[WARNING] Next backup would fail']);
+    expect(await monitorUntilSettled()).toEqual(['[WARNING] Next backup would fail: unusable spool folder']);
     await site.etcd.members[2]!.stop();
     expect([await monitorUntilSettled(), units.lastPing]).toEqual([
       ['[WARNING] etcd member down'],
       'success',
     ]);
     units.setOnAll({});
-    expect(await units.monitor([hosts[1]])).toEqual(['[RESOLVED] Next backup would fail']);
+    expect(await units.monitor([hosts[1]])).toEqual([
+      '[RESOLVED] Next backup would fail: unusable spool folder',
+    ]);
   });
 
   it('do not fail a backup that is not due on the host of the dead member', async () => {
@@ -69,6 +72,27 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'three hosts', 
     renameSync(folder, `${folder}-moved`);
     expect([await units.monitor([hosts[2]]), units.lastPing]).toEqual([[], 'success']);
     renameSync(`${folder}-moved`, folder);
+  });
+
+  it('tell the workstation which hosts are left', async () => {
+    const bin = path.join(site.folder, 'bin');
+    mkdirSync(bin);
+    const ssh = `#!/bin/sh\nwhile [ $# -gt 0 ] && [ "$1" != -- ]; do shift; done\necho "$2" >>${bin}/hosts\nexit 255\n`;
+    writeFileSync(`${bin}/ssh`, ssh, { mode: 0o755 });
+    const workstation = {
+      XDG_STATE_HOME: path.join(site.folder, 'workstation'),
+      PATH: `${bin}:/usr/bin:/bin`,
+    };
+    // The workstation knows the host that has left, and not yet the second one.
+    await site.startCommand(
+      ['clusters', 'add', '--cluster', 'prod', '--ssh', `${hosts[0]},${hosts[2]}`],
+      workstation,
+    ).result;
+    for (const command of ['recover', 'setup']) {
+      writeFileSync(`${bin}/hosts`, '');
+      await startCommand([command, '--check', '--cluster', 'prod'], workstation).result;
+      expect(new Set(readFileSync(`${bin}/hosts`, 'utf8').match(/\S+/g))).toEqual(new Set(hosts.slice(0, 2)));
+    }
   });
 
   it('end that warning when it is acknowledged', async () => {

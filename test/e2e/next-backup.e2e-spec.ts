@@ -69,7 +69,7 @@ await describeWith(
       ],
       // Away from the hosts, a denied write says nothing, because a monitor may have read-only credentials.
       [
-        'Store unavailable',
+        'Store unavailable: access denied',
         'store.unavailable',
         'backup.too-old',
         (isBroken: boolean) => minio.addUser(USER, isBroken ? READ_ONLY : undefined),
@@ -105,9 +105,9 @@ await describeWith(
         code: 1,
         stderr: expect.stringContaining('lost-password') as string,
       });
-      expect(await units.monitor([host])).toEqual(['[CRITICAL] Store unavailable']);
+      expect(await units.monitor([host])).toEqual(['[CRITICAL] Store unavailable: credentials rejected']);
       await minio.addUser(USER);
-      expect(await units.monitor([host])).toEqual(['[RESOLVED] Store unavailable']);
+      expect(await units.monitor([host])).toEqual(['[RESOLVED] Store unavailable: credentials rejected']);
     });
 
     it('report an etcd that has stopped, and the backup that then fails, as one incident', async () => {
@@ -115,12 +115,12 @@ await describeWith(
       expect(await units.monitor()).toEqual([]);
       expect(await units.runDueBackup(units.names[0]!)).toMatchObject({ code: 1 });
       await site.jump(3.5 * MINUTE_MS);
-      expect(await units.monitor()).toEqual(['[CRITICAL] Next backup would fail']);
-      expect(await listCauses(site.startCommand(['status', '--json']).result)).toEqual(['backup.blocked']);
+      expect(await units.monitor()).toEqual(['[CRITICAL] etcd unavailable: no member answers']);
+      expect(await listCauses(site.startCommand(['status', '--json']).result)).toEqual(['etcd.unavailable']);
       await Promise.all(site.etcd.members.map((member) => member.start()));
       expect(await units.monitor()).toEqual([]);
       await site.backUp();
-      expect(await units.monitor()).toEqual(['[RESOLVED] Next backup would fail']);
+      expect(await units.monitor()).toEqual(['[RESOLVED] etcd unavailable: no member answers']);
     });
   },
 );
@@ -162,7 +162,10 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a host whose k
       await site.backUp();
       expect([await units.monitor(), units.lastPing]).toEqual([[], 'success']);
       await site.command(['keys', 'rotate']);
-      expect([await units.monitor(), units.lastPing]).toEqual([['[CRITICAL] Store unavailable'], 'fail']);
+      expect([await units.monitor(), units.lastPing]).toEqual([
+        ['[CRITICAL] Store unavailable: retired key'],
+        'fail',
+      ]);
       expect(await units.run(units.names[0]!, ['status'])).toMatchObject({
         code: 1,
         stderr: expect.stringMatching(/this host's key is retired.*keys writer/s) as string,

@@ -64,7 +64,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
       host.environment,
       (warning) => settingWarnings.push(warning),
     );
-    const remembered = await recallClusterIfNoStoreGiven(definition, parsedCommand, environment);
+    const remembered = await recallCluster(definition, parsedCommand, environment);
     const resolvedOptions = resolveOptions(
       definition.options,
       parsedCommand,
@@ -72,7 +72,10 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
       remembered?.values,
     );
     isJsonOutput = resolvedOptions.values['json'] === true;
-    const { values, sourceOf } = await resolveKeyCommandAndRoles(resolvedOptions, environment, signal);
+    const withKeys = await resolveKeyCommandAndRoles(resolvedOptions, environment, signal);
+    const { sourceOf } = withKeys;
+    const values: Record<string, unknown> = { ...withKeys.values };
+    if (remembered?.store !== undefined) values['store'] = remembered.store;
     const report = await createReporter({
       stdout,
       stderr,
@@ -84,6 +87,16 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
     if (remembered !== undefined) report.note(remembered.note);
     listRepeatedOptionWarnings(definition.options, parsedCommand).forEach(report.warn);
     try {
+      if (remembered?.rosterEntry !== undefined) {
+        const { followRoster } = await import('./remembered/current-hosts.ts');
+        values['ssh'] = await followRoster(remembered.rosterEntry, {
+          values,
+          sourceOf,
+          environment,
+          report,
+          signal,
+        });
+      }
       const action = await definition.load();
       exitCode = await action({
         options: values,
@@ -148,8 +161,7 @@ async function addHostVariablesIfNoStoreGiven(
   return { ...environment, ...hostVariables };
 }
 
-/** Nothing that was remembered applies to a given store, so that one cluster's hosts never get another's backup. */
-async function recallClusterIfNoStoreGiven(
+async function recallCluster(
   definition: CommandDefinition,
   parsedCommand: Command,
   environment: Environment,
@@ -157,7 +169,7 @@ async function recallClusterIfNoStoreGiven(
   const { options } = definition;
   const given = (name: string): unknown =>
     options[name] && readGivenOption(name, options[name], parsedCommand, environment)?.value;
-  if (!('store' in options && 'cluster' in options) || given('store') !== undefined) return undefined;
+  if (!('store' in options && 'cluster' in options)) return undefined;
   const { findRememberedOptions } = await import('./remembered/remembered-options.ts');
   return findRememberedOptions(definition, given, environment);
 }

@@ -66,10 +66,10 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the un
         }),
       ).toMatchObject({ code: 1 });
     await expectAgreement('backup.failed');
-    expect(await units.monitor()).toEqual(['[CRITICAL] Backup failed']);
+    expect(await units.monitor()).toEqual(['[CRITICAL] Backup failed: unusable certificate or key for etcd']);
     await site.backUp();
     await expectAgreement(undefined);
-    expect(await units.monitor()).toEqual(['[RESOLVED] Backup failed']);
+    expect(await units.monitor()).toEqual(['[RESOLVED] Backup failed: unusable certificate or key for etcd']);
   });
 
   it("keep a cluster's labels after the manual's procedure for a lost management cluster", async () => {

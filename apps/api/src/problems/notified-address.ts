@@ -1,4 +1,4 @@
-import { type Problem } from '@etcd-kloset/health';
+import { needsRecovery, type Problem } from '@etcd-kloset/health';
 import { type Boot } from '@etcd-kloset/platform';
 import { redactUrl, toPortableAddress, withExplicitEndpoint } from '@etcd-kloset/storage';
 
@@ -17,7 +17,7 @@ export async function getRecoveryStoreAddresses(
 ): Promise<ReadonlyMap<string, string>> {
   const addressByStoreName = new Map<string, string>();
   for (const name of stores.names) {
-    if (problems.some(({ store, restorePoint }) => store === name && restorePoint !== undefined))
+    if (problems.some((problem) => problem.store === name && needsRecovery(problem)))
       addressByStoreName.set(name, await toShareableStoreAddress(stores.config(name).url));
   }
   return addressByStoreName;

@@ -1,5 +1,6 @@
 import {
   formatDeletionCommands,
+  formatProblemTitle,
   formatRecoveryCommand,
   type Problem,
   PROBLEM_KINDS,
@@ -125,12 +126,12 @@ function describeProblem(problem: Problem, storeAddress: string | undefined): ro
     causedBy,
     endedAt,
   } = problem;
-  const { title, isOutage } = PROBLEM_KINDS[code];
+  const { isOutage } = PROBLEM_KINDS[code];
   const recoveryCommand = formatRecoveryCommand(problem, storeAddress);
   return {
     id,
     code,
-    title,
+    title: formatProblemTitle(problem),
     isOutage,
     severity,
     store,

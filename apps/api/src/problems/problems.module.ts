@@ -5,6 +5,7 @@ import { EventHubModule } from '../event-hub/event-hub.module.ts';
 import { InventoryModule } from '../inventory/inventory.module.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { ClusterEvidenceService } from './cluster-evidence.service.ts';
+import { EtcdProbesService } from './etcd-probes.service.ts';
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
 import { ProblemsController } from './problems.controller.ts';
 import { ProblemsService } from './problems.service.ts';
@@ -22,7 +23,13 @@ import { DerivedEventsService } from '../events/derived-events.service.ts';
     StoreIndexModule,
   ],
   controllers: [ProblemsController],
-  providers: [DerivedEventsService, ClusterEvidenceService, InstallationEvidenceService, ProblemsService],
+  providers: [
+    DerivedEventsService,
+    ClusterEvidenceService,
+    EtcdProbesService,
+    InstallationEvidenceService,
+    ProblemsService,
+  ],
   exports: [ClusterEvidenceService, ProblemsService],
 })
 export class ProblemsModule {}

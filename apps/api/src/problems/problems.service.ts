@@ -25,6 +25,7 @@ import { waitForAllWithTimeout } from '../store-index/wait-for-all.ts';
 import { ClusterEvidenceService, STORE_TIMEOUT_MS } from './cluster-evidence.service.ts';
 import { recordClusterFirstSeenTimes } from './cluster-records.ts';
 import { listClustersWithChangedProblems, ReadingChecks } from './confirm-changes.ts';
+import { EtcdProbesService } from './etcd-probes.service.ts';
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
 import { computeOutageGraceMs, type RedisEvidence } from './notifier-election.ts';
 import { DerivedEventsService } from '../events/derived-events.service.ts';
@@ -54,6 +55,7 @@ export class ProblemsService extends BackgroundService {
   @Inject(ReadingsService) private readonly readings!: ReadingsService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(ClusterEvidenceService) private readonly clusterEvidence!: ClusterEvidenceService;
+  @Inject(EtcdProbesService) private readonly etcdProbes!: EtcdProbesService;
   @Inject(InstallationEvidenceService) private readonly installationEvidence!: InstallationEvidenceService;
 
   /** What the last round found out about the stores and the services. */
@@ -115,6 +117,10 @@ export class ProblemsService extends BackgroundService {
         });
         await this.#repeatBackupsLostToOutage(list);
         for (const followUp of followUps) followUp.wake();
+        this.etcdProbes.startDueProbes(
+          this.clusterAccess.listLastKnown(),
+          this.boot.shutdownController.asked,
+        );
       },
     });
     this.#wake = () => monitorLoop.wake();

@@ -2,6 +2,7 @@
 import { formatNameList } from '@etcd-kloset/errors';
 import {
   type ClusterState,
+  formatProblemTitle,
   isOngoingCriticalProblem,
   type Problem,
   PROBLEM_KINDS,
@@ -49,7 +50,7 @@ export function formatProblemsForTerminal(
   const first = rootProblems.find(({ severity }) => severity !== 'info');
   const groups = Map.groupBy(
     rootProblems,
-    (problem) => `${problem.severity} ${problem.code} ${formatAdvice(problem)}`,
+    (problem) => `${problem.severity} ${formatProblemTitle(problem)} ${formatAdvice(problem)}`,
   );
   const paragraphs = Array.from(groups.values(), (group) => {
     const problem = group[0]!;
@@ -65,7 +66,7 @@ export function formatProblemsForTerminal(
     );
     const clusters = [...new Set(group.flatMap((each) => each.clusters))];
     return [
-      `${problem.severity.toUpperCase()}: ${PROBLEM_KINDS[problem.code].title}${clusters.length === 0 ? '' : ` (${formatNameList(clusters)})`}`,
+      `${problem.severity.toUpperCase()}: ${formatProblemTitle(problem)}${clusters.length === 0 ? '' : ` (${formatNameList(clusters)})`}`,
       ...[
         ...[...causes].slice(0, MAX_CAUSES),
         ...(causes.size > MAX_CAUSES ? [`--json lists the other ${causes.size - MAX_CAUSES}.`] : []),

@@ -9,7 +9,7 @@ import { isReusableKeyPath } from '../store/key-command.ts';
 import { type GivenKeys } from '../store/open-keys-from-options.ts';
 import { UsageError } from '../usage-error.ts';
 
-/** Each field is the value of the option with that name. */
+/** Each field except `installation` is the value of the option with that name. */
 export interface RememberedCluster {
   readonly cluster: string;
   readonly store: string;
@@ -20,6 +20,16 @@ export interface RememberedCluster {
   readonly passphraseFile: readonly string[];
   readonly member?: string | undefined;
   readonly sshProgram?: string | undefined;
+  /** What `setup` has found on the hosts. */
+  readonly installation?:
+    | {
+        readonly atMs: number;
+        /** The store's address as the hosts print it in their alerts. */
+        readonly store: string;
+        /** The etcd member of each host in `ssh`. */
+        readonly memberNames: readonly string[];
+      }
+    | undefined;
 }
 
 type Identity = Pick<RememberedCluster, 'cluster' | 'storeId'>;

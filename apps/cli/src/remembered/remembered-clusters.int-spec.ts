@@ -108,6 +108,16 @@ await describeWith(requireEtcd(), 'a workstation that remembers clusters', () =>
     expect(await listContactedHosts('recover --cluster prod --check --ssh new')).toEqual(['new']);
   });
 
+  it('uses the key and the hosts of the entry at a given address, and of no other', async () => {
+    await expectResult(`snapshots --store ${folder}/a`, 0, 'using the remembered cluster prod');
+    await expectResult(`snapshots --store ${folder}/b --cluster prod`, 2, 'No key was given');
+    await add('b', 'prod');
+    expect(await listContactedHosts(`recover --check --store file://${folder}/b --cluster prod`)).toEqual([
+      'b1',
+      'b2',
+    ]);
+  });
+
   it("rehearses only on the named host, and never gives the cluster's hosts to --rejoin", async () => {
     expect(await listContactedHosts('recover --cluster prod --rehearse --ssh spare --yes')).toEqual([
       'spare',

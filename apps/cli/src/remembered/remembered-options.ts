@@ -1,10 +1,11 @@
-/* Completes a command line that names no store from a cluster that this machine remembers. */
+/* Completes a command line from the cluster that this machine remembers under that name or address. */
 import { formatNameList } from '@etcd-kloset/errors';
 import { type CommandDefinition } from '../commands/command.ts';
 import { type Environment } from '../options/resolve-options.ts';
 import { KEY_OPTIONS } from '../store/key-command.ts';
 import { UsageError } from '../usage-error.ts';
 import { findRememberedCluster, listRememberedClusters, type RememberedCluster } from './cluster-files.ts';
+import { isAddressOf, withRememberedAccess } from './match-address.ts';
 
 /** These commands change nothing, so they need no `--cluster` while only one cluster is remembered. */
 const READING_COMMANDS = [
@@ -39,6 +40,10 @@ const OTHER_HOST_OPTIONS = [
 
 export interface RememberedOptions {
   readonly values: Readonly<Record<string, unknown>>;
+  /** Replaces a given address. */
+  readonly store?: string | undefined;
+  /** Set if the command's hosts must follow the roster in the store. */
+  readonly rosterEntry?: RememberedCluster | undefined;
   /** Tells the user what the command line now stands for. */
   readonly note: string;
 }
@@ -57,6 +62,24 @@ export async function findRememberedOptions(
   // `setup --ssh` takes the store from the hosts, which know better than this machine.
   if (EXCLUDED_COMMANDS.includes(command) || (command === 'setup' && isGiven('ssh'))) return undefined;
   const clusterName = given('cluster') as string | undefined;
+  const givenStore = given('store') as string | undefined;
+  const hasKey = [...KEY_OPTIONS, 'keyCommand'].some(isGiven);
+  const wantsHosts = 'ssh' in options && !OTHER_HOST_OPTIONS.some(isGiven);
+  // The hosts can write the roster, so it never decides where `setup` installs keys and credentials.
+  const followsRoster = command === 'recover' || isGiven('check');
+  if (givenStore !== undefined) {
+    const entry = await findEntryAtAddress(givenStore, given, hasKey, environment);
+    if (entry === undefined) return undefined;
+    // On one of the hosts, a command with an address and without --ssh is meant for that host.
+    const usesHosts =
+      wantsHosts &&
+      clusterName !== undefined &&
+      entry.ssh.length > 0 &&
+      !(await import('@etcd-kloset/hosts')).isHostOfSetup(environment);
+    const store = withRememberedAccess(givenStore, entry.store);
+    if (hasKey && !usesHosts && store === givenStore) return undefined;
+    return { ...toRememberedOptions(command, entry, { hasKey, usesHosts, followsRoster }), store };
+  }
   const needsStore = options['store']?.required === true;
   if (clusterName === undefined && !needsStore) return undefined;
 
@@ -78,24 +101,52 @@ export async function findRememberedOptions(
     );
   }
 
+  const remembered = toRememberedOptions(command, entry, { hasKey, usesHosts: wantsHosts, followsRoster });
+  // An outdated address must not move the hosts back to an earlier store.
+  const store = command === 'setup' ? undefined : entry.store;
+  return { ...remembered, values: { ...remembered.values, cluster: entry.cluster, store } };
+}
+
+/** Only an entry at the same address applies, so that one cluster's hosts never get the backup of another store. */
+async function findEntryAtAddress(
+  address: string,
+  given: (option: string) => unknown,
+  hasKey: boolean,
+  environment: Environment,
+): Promise<RememberedCluster | undefined> {
+  try {
+    const entries = (await listRememberedClusters(environment)).filter((each) => isAddressOf(each, address));
+    // A command without --cluster is for the whole store, which the key of any of its entries opens.
+    const name = (given('cluster') as string | undefined) ?? entries[0]?.cluster;
+    return name === undefined
+      ? undefined
+      : findRememberedCluster(entries, name, given('storeId') as string | undefined);
+  } catch (error) {
+    // An address and a key are all that a restore needs, so a damaged or ambiguous entry must not prevent it.
+    if (hasKey && error instanceof UsageError) return undefined;
+    throw error;
+  }
+}
+
+function toRememberedOptions(
+  command: string,
+  entry: RememberedCluster,
+  { hasKey, usesHosts, followsRoster }: Readonly<Record<'hasKey' | 'usesHosts' | 'followsRoster', boolean>>,
+): RememberedOptions {
   const { cluster, store, storeId, keyFile, passphraseFile } = entry;
-  const hosts =
-    'ssh' in options && !OTHER_HOST_OPTIONS.some(isGiven) ? pickHostOptions(command, entry) : undefined;
-  const hasKey = [...KEY_OPTIONS, 'keyCommand'].some(isGiven);
+  const hosts = usesHosts ? pickHostOptions(command, entry) : undefined;
   const places = [
     ...(command === 'setup' ? [] : [`in ${store}`]),
     ...(hosts?.ssh.length ? [`on ${formatNameList(hosts.ssh)}`] : []),
   ];
   return {
     values: {
-      cluster,
       storeId,
-      // An outdated address must not move the hosts back to an earlier store.
-      ...(command !== 'setup' && { store }),
       ...(!hasKey && keyFile.length > 0 && { keyFile }),
       ...(!hasKey && passphraseFile.length > 0 && { passphraseFile }),
       ...hosts,
     },
+    rosterEntry: usesHosts && followsRoster && entry.ssh.length > 0 ? entry : undefined,
     note: ['using the remembered cluster', cluster, ...places].join(' '),
   };
 }

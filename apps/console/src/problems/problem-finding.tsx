@@ -69,6 +69,8 @@ export function ProblemFindings({ problems, cluster }: ProblemFindingsProps) {
 
 /** The console cannot write to a cluster, so it shows the commands from the problem's instructions. */
 function UndoCommands({ problem }: { readonly problem: Problem }) {
+  if (problem.restorePoint === undefined && problem.command !== undefined)
+    return <Command text={problem.command} label="Recover" />;
   const commands = listUndoCommands(problem);
   return (
     commands.length > 0 && (

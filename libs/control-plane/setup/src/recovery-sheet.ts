@@ -5,6 +5,7 @@ import { findReachableAddress } from '@etcd-kloset/hosts';
 import { type Cluster, findNewestSnapshot } from '@etcd-kloset/kloset';
 import { describeStore, formatRecoverySheet } from '@etcd-kloset/restore';
 import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
+import { toPortableAddress } from '@etcd-kloset/storage';
 import { listApiServerNames, listMembersNotAmongHosts, type Plan } from './plan.ts';
 import { type Session } from './session.ts';
 import { withObjectLockParameter } from './store-address.ts';
@@ -32,9 +33,8 @@ export async function writeRecoverySheet(
   const { kind } = etcdMembers[0] ?? members[0]!;
   const unitDistribution = latest && (isKubernetesSnapshot(latest) ? 'kubeadm' : 'etcd');
   const { store } = clusterInStore;
-  const ssh = [...etcdMembers.map(({ name }) => name), ...listMembersNotAmongHosts(members)].map(
-    findDestination,
-  );
+  const memberNames = [...etcdMembers.map(({ name }) => name), ...listMembersNotAmongHosts(members)];
+  const ssh = memberNames.map(findDestination);
   const apiServers = listApiServerNames(hosts).map(findDestination);
   const description = await describeStore(store);
   const sheet = formatRecoverySheet(description, cluster!, {
@@ -62,6 +62,7 @@ export async function writeRecoverySheet(
       storeId: store.id,
       ssh,
       apiServers,
+      installation: { atMs: Date.now(), store: toPortableAddress(hosts[0]!.access.address), memberNames },
     }).catch((error: unknown) =>
       report.warn(
         `this machine could not remember the cluster, so use the commands of the recovery sheet: ${describeError(error)}`,

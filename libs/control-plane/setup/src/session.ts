@@ -85,6 +85,11 @@ export interface SetupRequest {
     readonly storeId: string;
     readonly ssh: readonly string[];
     readonly apiServers: readonly string[];
+    readonly installation: {
+      readonly atMs: number;
+      readonly store: string;
+      readonly memberNames: readonly string[];
+    };
   }) => Promise<void>;
   /** Returns the limits that `status` applies on a host with these variables. */
   readonly parseStatusPolicy: (variables: Variables) => StatusOptions;

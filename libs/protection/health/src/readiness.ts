@@ -14,7 +14,14 @@ import {
 } from '@etcd-kloset/kloset';
 import * as z from 'zod';
 import { failureSchema } from './backup-failures.ts';
-import { type Failure, MEMBER_FAULTS, type MemberFault, type Readiness } from './problems/evidence.ts';
+import { isConfirmedQuorumLoss, isEtcdOutage } from './problems/etcd-outage.ts';
+import {
+  type Failure,
+  MEMBER_FAULTS,
+  type MemberFault,
+  type QuorumLoss,
+  type Readiness,
+} from './problems/evidence.ts';
 import {
   groupObstacles,
   READINESS_LIFETIME_MS,
@@ -25,12 +32,21 @@ import {
 const RENEWAL_MS = 3_600_000;
 const MAX_HOSTS = 32;
 const name = z.string().max(253);
+const names = z.array(name).max(MAX_HOSTS);
 
 const READINESS_ENTRY: JournalEntryType<Readiness> = {
   name: 'readiness',
   schema: z.object({
-    obstacles: z.array(failureSchema.extend({ host: name, since: z.iso.datetime() })).max(MAX_HOSTS),
-    readyHosts: z.array(name).max(MAX_HOSTS),
+    obstacles: z
+      .array(
+        failureSchema.extend({
+          host: name,
+          since: z.iso.datetime(),
+          quorumLoss: z.object({ answering: names, silent: names }).optional(),
+        }),
+      )
+      .max(MAX_HOSTS),
+    readyHosts: names,
     members: z
       .array(
         z.object({
@@ -52,6 +68,7 @@ export interface HostProbe {
   readonly host: string;
   /** Why this host cannot take a verified backup. */
   readonly obstacle: Failure | undefined;
+  readonly quorumLoss?: QuorumLoss | undefined;
   /** The types of etcd's active alarms, sorted. Undefined if the host could not list them. */
   readonly alarms: readonly string[] | undefined;
   /** Undefined if the host has not compared etcd's members with the installed hosts. */
@@ -85,7 +102,7 @@ export async function recordReadiness(
     readonly readiness?: Readiness | undefined;
     readonly newest?: { readonly time: string } | undefined;
   },
-  { host, obstacle, alarms, memberFaults }: HostProbe,
+  { host, obstacle, quorumLoss, alarms, memberFaults }: HostProbe,
   now: Date,
 ): Promise<boolean> {
   const at = now.toISOString();
@@ -97,11 +114,24 @@ export async function recordReadiness(
   const { common } = groupObstacles(current);
   const ended = obstacle === undefined && common.some((each) => each.host === host) ? common : [];
   const obstacles = current.obstacles.filter((each) => each.host !== host && !ended.includes(each));
-  const readyHosts = current.readyHosts.filter((each) => each !== host);
+  // The hosts that were ready may be the lost ones. A host that still has a quorum says so in its next round.
+  const hasJustLostQuorum = quorumLoss !== undefined && known?.quorumLoss === undefined;
+  const readyHosts = hasJustLostQuorum ? [] : current.readyHosts.filter((each) => each !== host);
   if (obstacle === undefined) readyHosts.push(host);
-  else if (known !== undefined && isRecent(known.at) && (readyHosts.length > 0 || known.at > snapshotTime))
-    obstacles.push(known);
-  else obstacles.push({ ...obstacle, host, since: known?.since ?? at, at });
+  else {
+    // A member without a quorum stops answering once it is restarted.
+    const loss = quorumLoss ?? (isEtcdOutage(obstacle) ? known?.quorumLoss : undefined);
+    const since = hasJustLostQuorum ? at : (known?.since ?? at);
+    const found = { ...obstacle, host, since, at, ...(loss && { quorumLoss: loss }) };
+    const isUnchanged =
+      known !== undefined &&
+      isRecent(known.at) &&
+      (readyHosts.length > 0 || known.at > snapshotTime) &&
+      isEtcdOutage(known) === isEtcdOutage(found) &&
+      isDeepStrictEqual(known.quorumLoss, loss) &&
+      isConfirmedQuorumLoss(known) === isConfirmedQuorumLoss(found);
+    obstacles.push(isUnchanged ? known : found);
+  }
   const keepsAlarms =
     alarms === undefined ||
     (isDeepStrictEqual(alarms, current.alarms?.types) && isRecent(current.alarms!.at));

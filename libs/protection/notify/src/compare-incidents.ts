@@ -1,6 +1,7 @@
 /* Decides which incidents and resolutions must be sent to a channel. The functions have no side effects. */
 import {
   formatDeletionCommands,
+  formatProblemTitle,
   formatRecoveryCommand,
   type Incident,
   listIncidents,
@@ -25,6 +26,11 @@ export interface Situation {
   readonly labels: ReadonlyMap<string, Labels>;
   /** The address of a store, for recovery commands. Default: its name in the list. */
   readonly findStoreAddress?: ((store: string) => string | undefined) | undefined;
+  /**
+   * Set if several notifiers report the same outages without sharing their state. All that give the same text open one
+   * alert in PagerDuty.
+   */
+  readonly sharedOutageScope?: string | undefined;
 }
 
 /** An incident to open, to raise to a higher severity, or to resolve. */
@@ -79,11 +85,20 @@ export function listIncidentChangesToSend(
   const notifiedByOccurrence = new Map(
     notifiedIncidents.map((incident) => [getOccurrenceKey(incident), incident]),
   );
+  // Another notifier may have resolved the shared alert, because its own outage is over.
+  const repeatedIds = new Set(
+    situation.problemList.problems.flatMap((problem) =>
+      problem.endedAt === undefined && findSharedKey(problem, situation, channel) !== undefined
+        ? problem.id
+        : [],
+    ),
+  );
   const incidentsToOpenOrResend = currentIncidents.flatMap((incident) => {
     const notifiedIncident = notifiedByOccurrence.get(getOccurrenceKey(incident));
     if (notifiedIncident === undefined) return [incident];
     const needsResend =
       notifiedIncident.isUnconfirmed === true ||
+      repeatedIds.has(incident.data.problem) ||
       rankSeverity(incident.data.severity) < rankSeverity(notifiedIncident.data.severity);
     return needsResend ? [{ ...incident, dedupKey: notifiedIncident.dedupKey }] : [];
   });
@@ -91,6 +106,17 @@ export function listIncidentChangesToSend(
     ...resolvedIncidents.map((incident) => ({ incident, isResolution: true })),
     ...incidentsToOpenOrResend.map((incident) => ({ incident, isResolution: false })),
   ];
+}
+
+/** The key omits the start of the outage, because each notifier notices it at another time. */
+function findSharedKey(
+  { code }: Problem,
+  { sharedOutageScope }: Situation,
+  { format }: Subscription,
+): string | undefined {
+  return format === 'pagerduty' && sharedOutageScope !== undefined && PROBLEM_KINDS[code].isOutage
+    ? `${code} ${sharedOutageScope}`
+    : undefined;
 }
 
 function rankSeverity(severity: Severity): number {
@@ -114,14 +140,15 @@ function isSubscribed(
 
 function buildIncidentNotification(
   { problem, consequences, severity, clusters }: Incident,
-  { labels, findStoreAddress = (store) => store }: Situation,
-  { source }: Subscription,
+  situation: Situation,
+  channel: Subscription,
 ): NotifiedIncident {
+  const { labels, findStoreAddress = (store) => store } = situation;
   const { id, code, store, since, cause, remedy } = problem;
   const data: EventData<'problem.opened'> = {
     problem: id,
     code,
-    title: PROBLEM_KINDS[code].title,
+    title: formatProblemTitle(problem),
     severity,
     store,
     clusters: [...clusters],
@@ -133,5 +160,8 @@ function buildIncidentNotification(
     instructions: formatDeletionCommands(problem, store && findStoreAddress(store)),
     command: formatRecoveryCommand(problem, store && findStoreAddress(store)),
   };
-  return { data, dedupKey: buildDedupKey(source, `${id} ${since}`) };
+  return {
+    data,
+    dedupKey: buildDedupKey(channel.source, findSharedKey(problem, situation, channel) ?? `${id} ${since}`),
+  };
 }

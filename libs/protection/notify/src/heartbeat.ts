@@ -4,6 +4,8 @@
  */
 import {
   formatDeletionCommands,
+  formatRecoveryCommand,
+  formatRecoveryInstructions,
   formatTruncatedList,
   isOngoingCriticalProblem,
   type Problem,
@@ -78,7 +80,7 @@ function formatCause({ clusters, cause }: Problem): string {
 
 /** Builds the ping for all problems except mass deletions. */
 function buildHealthPing(
-  { problemList, labels: labelsByCluster }: Situation,
+  { problemList, labels: labelsByCluster, findStoreAddress = String }: Situation,
   channel: ChannelSettings,
   problems: readonly Problem[],
   hasDeletions: boolean,
@@ -87,7 +89,10 @@ function buildHealthPing(
   const criticalProblemIds = new Set<string | undefined>(ongoingCriticalProblems.map(({ id }) => id));
   const rootCauseLines = ongoingCriticalProblems
     .filter(({ causedBy }) => !criticalProblemIds.has(causedBy))
-    .map(formatCause);
+    .flatMap((problem) => {
+      const command = formatRecoveryCommand(problem, problem.store && findStoreAddress(problem.store));
+      return [formatCause(problem), ...(command === undefined ? [] : [formatRecoveryInstructions(command)])];
+    });
   if (rootCauseLines.length > 0) return { kind: 'fail', text: rootCauseLines.join('\n') };
   const coveredClusters = new Set(
     [...labelsByCluster].flatMap(([name, clusterLabels]) =>

@@ -2,7 +2,8 @@
  * Notifies channels by comparing the open problems with what each channel was last told.
  *
  * Invariants:
- * - An incident is sent once, again only if its severity rises, and its resolution once.
+ * - An incident is sent once, again only if its severity rises, and its resolution once. Only an outage that several
+ *   notifiers share is repeated, and only to PagerDuty.
  * - A message is recorded after it was delivered. A crash in between repeats it, and never loses it.
  * - A failed delivery is retried in later rounds until its message is outdated, and delays no other channel.
  */

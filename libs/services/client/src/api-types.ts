@@ -1972,6 +1972,7 @@ export interface components {
           | 'etcd.mass-deletion'
           | 'name.ambiguous'
           | 'cluster.left-out'
+          | 'etcd.unavailable'
           | 'backup.blocked'
           | 'backup.failed'
           | 'store.damaged'
@@ -2041,6 +2042,7 @@ export interface components {
           | 'etcd.mass-deletion'
           | 'name.ambiguous'
           | 'cluster.left-out'
+          | 'etcd.unavailable'
           | 'backup.blocked'
           | 'backup.failed'
           | 'store.damaged'
@@ -6343,6 +6345,7 @@ export interface components {
         | 'etcd.mass-deletion'
         | 'name.ambiguous'
         | 'cluster.left-out'
+        | 'etcd.unavailable'
         | 'backup.blocked'
         | 'backup.failed'
         | 'store.damaged'
@@ -6386,7 +6389,7 @@ export interface components {
         | 'configuration.invalid'
         | 'retention.held'
         | 'schedule.paused';
-      /** @description The command that restores the whole cluster to that state. */
+      /** @description The command that restores the whole cluster to that state, or recovers it from an outage of etcd. */
       command?: string;
       /**
        * Format: date-time

@@ -1,7 +1,7 @@
 /* Runs one row of the table of failures against every way of monitoring that the manual describes. */
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { PROBLEM_KINDS, type ProblemCode, type Severity } from '@etcd-kloset/health';
+import { formatProblemTitle, PROBLEM_KINDS, type ProblemCode, type Severity } from '@etcd-kloset/health';
 import { findInvalidCommands } from '@etcd-kloset/cli/testing';
 import { buildTargetStatus } from '@etcd-kloset/controller';
 import { type ServiceName } from '@etcd-kloset/platform';
@@ -13,6 +13,8 @@ import { CHANNELS, formatTitle } from './receivers.ts';
 export interface FailureRow {
   readonly title: string;
   readonly code: ProblemCode;
+  /** The cause that the title names after the title of the code. */
+  readonly reason?: string;
   /** Default: that of the code. */
   readonly severity?: Severity;
   readonly options?: (site: Installation) => InstallationOptions | Promise<InstallationOptions>;
@@ -73,7 +75,7 @@ async function checkAndRemedy(
   promtool: string,
 ): Promise<Message[]> {
   const severity = row.severity ?? PROBLEM_KINDS[row.code].severity;
-  const { title } = PROBLEM_KINDS[row.code];
+  const title = formatProblemTitle(row);
   const [opened, resolved] = [formatTitle(severity, title), formatTitle('resolved', title)];
   // By default, PagerDuty gets no warnings, and no channel gets information.
   const channels = CHANNELS.filter(

@@ -3,7 +3,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { EtcdCluster, run } from '@etcd-kloset/testing';
 import { type FailureRow } from './check-monitors.ts';
-import { PROBLEM_KINDS } from '@etcd-kloset/health';
+import { formatProblemTitle, PROBLEM_KINDS } from '@etcd-kloset/health';
 import { HostUnits } from './host-units.ts';
 import { HOUR_MS, type Installation, MINUTE_MS, WORKERS } from './installation.ts';
 
@@ -83,7 +83,7 @@ function seenByHosts(
   remedy: HostStep = (_, units) => units.setOnAll({}),
 ): FailureRow {
   const { code = 'backup.blocked', severity = PROBLEM_KINDS[code].severity } = row;
-  const { title } = PROBLEM_KINDS[code];
+  const title = formatProblemTitle({ ...row, code });
   return {
     code,
     ...row,
@@ -123,18 +123,34 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
   seenByHosts(
     {
       title: 'etcd loses its quorum between two backups',
+      code: 'etcd.unavailable',
+      reason: 'lost quorum',
       options: THREE_MEMBERS,
-      says: /no quorum|did not answer/,
+      says: /These members do not answer: .*etcd-kloset recover --store \S+ --cluster prod/s,
     },
     ({ etcd }) => Promise.all(etcd.members.slice(1).map((member) => member.stop())),
     ({ etcd }) => Promise.all(etcd.members.slice(1).map((member) => member.start())),
   ),
+  {
+    title: 'two members of a cluster of the services hang between two backups',
+    code: 'etcd.unavailable',
+    reason: 'lost quorum',
+    options: THREE_MEMBERS,
+    async prepare(site) {
+      await site.backUp();
+      site.configureCluster({ schedule: { cron: '0 0 1 1 *' }, objective: '800d' });
+    },
+    cause: ({ etcd }) => etcd.members.slice(1).map((member) => member.pause()),
+    says: /These members do not answer: .*etcd-kloset recover --store \S+ --cluster prod/s,
+    remedy: ({ etcd }) => etcd.members.slice(1).map((member) => member.resume()),
+  },
   seenByHosts(
     {
       title: 'one of three hosts has no spool folder',
       options: THREE_MEMBERS,
       severity: 'warning',
       status: { severity: 'warning' },
+      reason: 'unusable spool folder',
       says: 'spool',
     },
     ({ folder }, units) =>
@@ -176,8 +192,9 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
     },
     (_, units) => units.run(units.names.pop()!, ['run-unit', 'leave']),
   ),
-  seenByHosts({ title: 'an attached file disappears', says: 'absent.yaml' }, ({ folder }, units) =>
-    units.setOnAll({ ETCD_KLOSET_ATTACH: path.join(folder, 'absent.yaml') }),
+  seenByHosts(
+    { title: 'an attached file disappears', reason: 'unreadable attachment', says: 'absent.yaml' },
+    ({ folder }, units) => units.setOnAll({ ETCD_KLOSET_ATTACH: path.join(folder, 'absent.yaml') }),
   ),
   ...(['expired', 'missing'] as const).map((state) =>
     seenByHosts(
@@ -185,6 +202,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
         title: `the host's client certificate is ${state}`,
         options: () => ({ etcd: { tls: 'mutual' } }),
         prepare: (site) => backUpWithCertificate(site, 30),
+        reason: state === 'expired' ? 'no TLS connection to etcd' : 'unusable certificate or key for etcd',
         says: state === 'expired' ? 'expired' : 'host.crt',
       },
       async (site, units) => {
@@ -198,14 +216,15 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
   {
     title: 'etcd raises NOSPACE between two backups',
     code: 'etcd.alarm',
+    reason: 'NOSPACE',
     options: () => SMALL_QUOTA,
     async cause(site) {
       const units = await HostUnits.start(site);
       await expect(fillDatabase(site, 5_000_000)).rejects.toThrow('database space exceeded');
-      expect(await units.monitor()).toEqual(['[CRITICAL] etcd alarm']);
+      expect(await units.monitor()).toEqual(['[CRITICAL] etcd alarm: NOSPACE']);
       repairs.set(site, async () => {
         await site.etcd.etcdctl(['alarm', 'disarm']);
-        expect(await units.monitor()).toEqual(['[RESOLVED] etcd alarm']);
+        expect(await units.monitor()).toEqual(['[RESOLVED] etcd alarm: NOSPACE']);
       });
     },
     says: 'NOSPACE',
@@ -289,6 +308,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
   {
     title: 'etcd raises NOSPACE',
     code: 'etcd.alarm',
+    reason: 'NOSPACE',
     options: () => SMALL_QUOTA,
     async cause(site) {
       await expect(fillDatabase(site, 5_000_000)).rejects.toThrow('database space exceeded');
@@ -300,6 +320,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
   {
     title: 'etcd raises CORRUPT',
     code: 'etcd.alarm',
+    reason: 'CORRUPT',
     async cause(site) {
       const { memberId } = await site.client.status();
       const body = JSON.stringify({ action: 'ACTIVATE', memberID: String(memberId), alarm: 'CORRUPT' });
@@ -369,6 +390,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
   {
     title: 'etcd is down during a backup',
     code: 'backup.failed',
+    reason: 'etcd does not answer',
     services: WORKERS,
     async cause(site) {
       await site.etcd.members[0]!.stop();

@@ -60,6 +60,7 @@ export const STORE_FAILURES: readonly FailureRow[] = [
   {
     title: 'the credentials of the store are revoked',
     code: 'store.unavailable',
+    reason: 'credentials rejected',
     options: onMinio(),
     cause: (site) => servers.get(site)!.removeUser(USER),
     says: /credentials|access key/,

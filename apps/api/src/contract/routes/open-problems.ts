@@ -47,10 +47,10 @@ const openProblemSchema = z
       description:
         'For a mass deletion: lines of text with the commands that restore only the deleted keys, and acknowledge it.',
     }),
-    command: z
-      .string()
-      .optional()
-      .meta({ description: 'The command that restores the whole cluster to that state.' }),
+    command: z.string().optional().meta({
+      description:
+        'The command that restores the whole cluster to that state, or recovers it from an outage of etcd.',
+    }),
     causedBy: z.string().optional().meta({
       description: 'The id of the problem that explains this one. Notifications report only that problem.',
     }),

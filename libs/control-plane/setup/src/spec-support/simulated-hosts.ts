@@ -12,6 +12,12 @@ import { MINUTE_MS } from '@etcd-kloset/timing';
 import { HostRounds } from '../unit-tasks/host-rounds.ts';
 import { type UnitContext } from '../unit-tasks/unit-context.ts';
 
+interface PagerDutyEvent {
+  readonly event_action: 'trigger' | 'resolve';
+  readonly dedup_key: string;
+  readonly payload?: { readonly summary: string; readonly custom_details: { readonly details: string } };
+}
+
 /**
  * Runs the rounds of the hosts of a real etcd, stores the active host's segments, and moves the clock. A host is
  * identified by the index of its member.
@@ -24,7 +30,11 @@ export class SimulatedHosts {
   pings: string[] = [];
   /** The bodies of the Slack messages. */
   messages: string[] = [];
+  /** The events that PagerDuty has received. */
+  pages: PagerDutyEvent[] = [];
   withoutChannel: number[] = [];
+  /** The hosts that cannot reach the store while it works for the others. */
+  withoutStore: number[] = [];
   isStoreDown = false;
   readonly #etcd: EtcdCluster;
   readonly #receiver: Server;
@@ -49,10 +59,17 @@ export class SimulatedHosts {
       void text(request).then((body) => {
         if (this.withoutChannel.includes(Number(ping[0]))) response.statusCode = 403;
         else if (format === 'slack') this.messages.push(body);
+        else if (format === 'pagerduty') this.pages.push(JSON.parse(body) as PagerDutyEvent);
         else this.pings.push(ping.join('/'));
         response.end();
       });
     }).listen(0, '127.0.0.1');
+  }
+
+  /** The last trigger of each alert that is open in PagerDuty. */
+  get openAlerts(): NonNullable<PagerDutyEvent['payload']>[] {
+    const lastEvents = new Map(this.pages.map((event) => [event.dedup_key, event]));
+    return [...lastEvents.values()].flatMap(({ payload }) => payload ?? []);
   }
 
   stop(): void {
@@ -63,7 +80,7 @@ export class SimulatedHosts {
   install(index: number): void {
     const { members, endpoints, folder } = this.#etcd;
     const { port } = this.#receiver.address() as AddressInfo;
-    const channels = (['heartbeat', 'slack'] as const).map((format) => {
+    const channels = (['heartbeat', 'slack', 'pagerduty'] as const).map((format) => {
       const secrets = { url: `http://127.0.0.1:${port}/${format}/${index}`, signingSecrets: [], headers: {} };
       return { name: format, format, allowPrivate: true, timeout: 60_000, source: 'test', secrets };
     });
@@ -87,7 +104,7 @@ export class SimulatedHosts {
       readStatusOptions: (now) => ({ now }),
       readEtcdConnection: () => Promise.resolve({ endpoints: [endpoints[index]!] }),
       withCluster: (_access, work) =>
-        this.isStoreDown
+        this.isStoreDown || this.withoutStore.includes(index)
           ? Promise.reject(new StorageError('storage.unreachable', 'The store is down.', { retryable: true }))
           : work(this.prod.cluster, 'prod'),
     };

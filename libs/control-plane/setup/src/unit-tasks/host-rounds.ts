@@ -19,8 +19,10 @@ import {
   listMemberFaults,
   markDepartures,
   parseRoster,
+  recordMembership,
   type Roster,
   ROSTER_TOPIC,
+  withoutActiveHost,
 } from './roster.ts';
 import { RosterReader } from './roster-reader.ts';
 import { openStateFile } from './state-files.ts';
@@ -144,7 +146,7 @@ export class HostRounds {
       return addHost(
         reason === undefined
           ? roster
-          : { host: facts.host, atMs: evidence.nowMs, installed: roster.installed },
+          : { ...withoutActiveHost(roster), host: facts.host, atMs: evidence.nowMs },
         facts,
       );
     });
@@ -172,7 +174,9 @@ export class HostRounds {
     // Standby hosts do not judge the members, because hosts with different views would keep correcting each other.
     const members = isStandby ? undefined : facts.members;
     if (members !== undefined)
-      await this.#updateRoster(cluster, (roster) => markDepartures(roster, members, nowMs));
+      await this.#updateRoster(cluster, (roster) =>
+        recordMembership(markDepartures(roster, members, nowMs), members, nowMs),
+      );
     const intervalMs = this.#roster.fault === 'failing' ? RELIEF_MONITORING_MS : STANDBY_MONITORING_MS;
     const isMonitoringDue =
       !isStandby ||

@@ -3,6 +3,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeError } from '@etcd-kloset/errors';
+import { QUORUM_CONFIRMATION_MS } from '@etcd-kloset/health';
 import { MINUTE_MS } from '@etcd-kloset/timing';
 import { readConfigurationTime } from '../host-settings.ts';
 import { MARKER_FILES } from '../units.ts';
@@ -47,7 +48,11 @@ export async function runHostService(unitContext: UnitContext): Promise<boolean>
         await writeMarkers(markerFolder, round, !skipsMonitoring).catch((error: unknown) =>
           report.warn(describeError(error)),
         );
-      await sleep(choosePauseMs(performance.now() - startedAt, rounds.standbyMs), undefined, { signal });
+      const pauseMs =
+        round.facts.quorumLoss === undefined
+          ? choosePauseMs(performance.now() - startedAt, rounds.standbyMs)
+          : QUORUM_CONFIRMATION_MS;
+      await sleep(pauseMs, undefined, { signal });
     }
     report.note('the configuration has changed, so the service restarts');
   } catch (error) {

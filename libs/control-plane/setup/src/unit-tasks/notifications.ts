@@ -2,7 +2,8 @@
  * Sends notifications directly from a host's systemd units, without the etcd-kloset services.
  *
  * The problems that the store shows are the same for all hosts, so the hosts share one state in the store. A failure that
- * cannot be stored has its notification state in a local file, and each host that has it reports it.
+ * cannot be stored has its notification state in a local file, and each host that has it reports it. PagerDuty merges
+ * the hosts' reports of an outage.
  */
 import { isDeepStrictEqual } from 'node:util';
 import {
@@ -217,6 +218,7 @@ function sendNotifications(
     channels: channels.map(toChannelSettings),
     recorders: { journal: createJournalRecorder(context, problemList) },
     findStoreAddress: () => toPortableAddress(storeAddress),
+    sharedOutageScope: toPortableAddress(storeAddress),
   };
   return notifier.runDeliveryRound(notificationRound, signal);
 }

@@ -2,6 +2,7 @@ import { networkInterfaces } from 'node:os';
 import { probeForBackup, readAttachedFiles, requireUsableSpool } from '@etcd-kloset/backup';
 import { isKlosetError, type KlosetError } from '@etcd-kloset/errors';
 import { type HostProbe } from '@etcd-kloset/health';
+import { findReachableAddress } from '@etcd-kloset/hosts';
 import { type UnitContext } from './unit-context.ts';
 
 export interface ProbedMember {
@@ -9,6 +10,8 @@ export interface ProbedMember {
   /** Empty until the member has started for the first time. */
   readonly name: string;
   readonly isAnswering: boolean;
+  /** The host in the member's peer URL, unless that is a loopback address. */
+  readonly address?: string | undefined;
 }
 
 export interface HostFacts extends HostProbe {
@@ -23,7 +26,7 @@ export interface HostFacts extends HostProbe {
 /** Tests what a backup needs on this host: etcd, the key, the spool folder and the attached files. It makes no request to the store. */
 export async function probeHost(context: UnitContext): Promise<HostFacts> {
   const host = context.settings.name;
-  const { probe, obstacle } = await probeForBackup(context.readEtcdConnection, context.signal);
+  const { probe, obstacle, quorumLoss } = await probeForBackup(context.readEtcdConnection, context.signal);
   const { members = [], alarms } = probe ?? {};
   // k3s and RKE2 rename a member that rejoins, so its address identifies it too.
   const localMembers = members.filter(({ peerUrls }) => peerUrls.some(isLocalUrl));
@@ -38,10 +41,16 @@ export async function probeHost(context: UnitContext): Promise<HostFacts> {
       message: error.message.replaceAll(/\s*\n\s*/g, ' '),
       advice: error.advice,
     },
+    quorumLoss,
     alarms: alarms && [...new Set(alarms.map(({ type }) => type))].sort(),
     members:
       probe?.quorum === true
-        ? members.map(({ id, name, status }) => ({ id, name, isAnswering: status !== undefined }))
+        ? members.map(({ id, name, status, peerUrls }) => ({
+            id,
+            name,
+            isAnswering: status !== undefined,
+            address: findReachableAddress({ peerUrls })?.replaceAll(/[[\]]/g, ''),
+          }))
         : undefined,
     memberId: ownMember?.id,
     isApiServerOnly: context.settings.apiServers?.includes(host) === true,

@@ -1,5 +1,7 @@
 /* The record in the store that names a cluster's installed hosts, and the active one among them. */
+import { isDeepStrictEqual } from 'node:util';
 import { type MemberFault } from '@etcd-kloset/health';
+import { type Cluster, readMonitoringRecord } from '@etcd-kloset/kloset';
 import { DAY_MS } from '@etcd-kloset/timing';
 import * as z from 'zod';
 import { type HostFacts, type ProbedMember } from './probe-host.ts';
@@ -27,6 +29,15 @@ const rosterSchema = z.object({
       }),
     )
     .default([]),
+  /** All members of etcd, with or without an installation, and when the active host first saw this list. */
+  membership: z
+    .object({
+      members: z
+        .array(z.object({ name: z.string().max(253), address: z.string().max(253).optional() }))
+        .max(MAX_HOSTS),
+      sinceMs: z.number(),
+    })
+    .optional(),
 });
 
 export type Roster = z.output<typeof rosterSchema>;
@@ -34,6 +45,11 @@ export type Roster = z.output<typeof rosterSchema>;
 /** A missing or invalid record is an empty roster, which the hosts fill again in their next rounds. */
 export function parseRoster(record: unknown): Roster {
   return rosterSchema.safeParse(record).data ?? { installed: [] };
+}
+
+/** @throws StorageError */
+export async function readRoster(cluster: Cluster): Promise<Roster> {
+  return parseRoster(await readMonitoringRecord(cluster, ROSTER_TOPIC));
 }
 
 export function findInstalledHost(
@@ -58,9 +74,13 @@ export function addHost(roster: Roster, { host, memberId }: HostFacts): Roster {
   return { ...roster, installed: [...others, { name: host, memberId }].slice(-MAX_HOSTS) };
 }
 
+export function withoutActiveHost({ installed, membership }: Roster): Roster {
+  return { installed, ...(membership && { membership }) };
+}
+
 export function removeHost(roster: Roster, host: string): Roster {
   const installed = roster.installed.filter(({ name }) => name !== host);
-  return roster.host === host ? { installed } : { ...roster, installed };
+  return { ...(roster.host === host ? withoutActiveHost(roster) : roster), installed };
 }
 
 /** A member that has rejoined keeps its name, and gets a new id. */
@@ -71,6 +91,23 @@ export function markDepartures(roster: Roster, members: readonly ProbedMember[],
       : { name, memberId, leftAtMs },
   );
   return { ...roster, installed };
+}
+
+/**
+ * A member that has not started yet has no name, and is left out. A minority of the recorded members does not replace
+ * them: a member that has lost its data can start as a cluster of its own, and `recover` then needs all hosts.
+ */
+export function recordMembership(roster: Roster, probed: readonly ProbedMember[], nowMs: number): Roster {
+  const members = probed.flatMap(({ name, address }) =>
+    name === '' ? [] : { name, ...(address && { address }) },
+  );
+  const previous = roster.membership?.members ?? [];
+  const isMinority =
+    2 * members.length < previous.length &&
+    members.every(({ name }) => previous.some((each) => each.name === name));
+  return isMinority || isDeepStrictEqual(members, previous)
+    ? roster
+    : { ...roster, membership: { members, sinceMs: nowMs } };
 }
 
 /** A host that was rebuilt under its old name has a new member id, so its earlier installation does not count. */

@@ -7,9 +7,16 @@ import { type ClusterProbe, probeCluster } from './probe-cluster.ts';
 const TIMEOUT_MS = 20_000;
 
 /** `obstacle` says why no verified backup can be taken. `probe` is absent if etcd cannot be reached. */
-type BackupProbe =
+type BackupProbe = (
   | { readonly probe: ClusterProbe; readonly obstacle: KlosetError | undefined }
-  | { readonly probe?: undefined; readonly obstacle: KlosetError };
+  | { readonly probe?: undefined; readonly obstacle: KlosetError }
+) & { readonly quorumLoss?: QuorumLoss | undefined };
+
+/** The names of the voters. Both lists are empty if etcd did not list its members. */
+interface QuorumLoss {
+  readonly answering: readonly string[];
+  readonly silent: readonly string[];
+}
 
 /** Unusable connection settings and an unreachable cluster are results, and are not thrown. */
 export async function probeForBackup(
@@ -19,13 +26,33 @@ export async function probeForBackup(
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
   try {
     const probe = await probeCluster(await loadConnection(), AbortSignal.any([signal, timeout]));
-    return { probe, obstacle: probe.accessError ?? (probe.quorum ? undefined : noQuorumError()) };
+    return {
+      probe,
+      obstacle: probe.accessError ?? (probe.quorum ? undefined : noQuorumError()),
+      quorumLoss: findQuorumLoss(probe),
+    };
   } catch (error) {
     signal.throwIfAborted();
+    // A login with a password needs a quorum too.
+    if (
+      error instanceof EtcdError &&
+      [error, ...error.failures].some(({ code }) => code === 'etcd.no-leader')
+    )
+      return { obstacle: error, quorumLoss: { answering: [], silent: [] } };
     if (isKlosetError(error)) return { obstacle: error };
     if (timeout.aborted) return { obstacle: timeoutError() };
     throw error;
   }
+}
+
+/** If any member has a leader, only the member behind the endpoint is slow or cut off. */
+function findQuorumLoss({ quorum, leader, members, accessError }: ClusterProbe): QuorumLoss | undefined {
+  if (quorum || leader !== undefined || accessError !== undefined) return undefined;
+  const listNames = (isAnswering: boolean): string[] =>
+    members.flatMap(({ id, name, learner, status }) =>
+      !learner && (status !== undefined) === isAnswering ? name || id : [],
+    );
+  return { answering: listNames(true), silent: listNames(false) };
 }
 
 function noQuorumError(): EtcdError {

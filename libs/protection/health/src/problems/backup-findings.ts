@@ -137,6 +137,7 @@ function* findEtcdProblems(
     yield {
       code: 'etcd.alarm',
       since: time,
+      reason: alarms.join(' and '),
       cause: `etcd had raised ${alarms.join(' and ')} when snapshot ${id} was taken.`,
       remedy: 'Fix the cause, run `etcdctl alarm disarm`, and take a new backup.',
       action: 'back-up',

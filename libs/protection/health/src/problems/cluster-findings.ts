@@ -10,6 +10,7 @@ import {
   type MaintenanceEvidence,
   type MassDeletionEvidence,
 } from './evidence.ts';
+import { findFailureReason } from './failure-reasons.ts';
 import { buildHostFilesFinding } from './host-files.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 import { findPolicyProblems } from './policy-violations.ts';
@@ -45,6 +46,7 @@ function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Find
     yield {
       code: 'key.expiring',
       severity: 'critical',
+      reason: 'it cannot read the newest backups',
       cause: cluster.readError!,
       remedy: "Ask the store's owner for a new key.",
     };
@@ -54,6 +56,7 @@ function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Find
       ...((cluster.policy.hostCount ?? 1) > 1 &&
         +now - Date.parse(lastFailure.at) < TAKEOVER_MS && { severity: 'error' }),
       since: lastFailure.at,
+      reason: findFailureReason(lastFailure),
       cause: `The last backup failed: ${asSentence(lastFailure.message)}`,
       remedy: lastFailure.advice ?? 'Retry the backup.',
       action: 'back-up',
@@ -278,7 +281,7 @@ function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Find
   if (certificateExpiresAt !== undefined && Date.parse(certificateExpiresAt) - +now < CERTIFICATE_WARNING_MS)
     yield {
       code: 'certificate.expiring',
-      ...(Date.parse(certificateExpiresAt) < +now && { severity: 'critical' }),
+      ...(Date.parse(certificateExpiresAt) < +now && { severity: 'critical', reason: 'already expired' }),
       cause: `The client certificate for etcd ${Date.parse(certificateExpiresAt) < +now ? 'expired' : 'expires'} at ${formatTime(certificateExpiresAt)}. Backups fail from then on.`,
       remedy: 'Renew the certificate, and take a backup with it.',
       action: 'back-up',

@@ -86,13 +86,21 @@ export interface MemberFault {
   readonly fault: (typeof MEMBER_FAULTS)[number];
 }
 
-/** What the hosts of `setup` have found out about their next backup. */
+/** What a test has found if no member that answers has a leader. */
+export interface QuorumLoss {
+  /** The names of the voting members. Both lists are empty if etcd did not list its members. */
+  readonly answering: readonly string[];
+  readonly silent: readonly string[];
+}
+
+/** What the hosts of `setup`, or the API, have found out about the next backup. */
 export interface Readiness {
   /** Why some hosts cannot back up. The host first found that at `since`, and last confirmed it at `at`. */
   readonly obstacles: readonly (Failure & {
     readonly host: string;
     readonly since: string;
     readonly at: string;
+    readonly quorumLoss?: QuorumLoss | undefined;
   })[];
   /** The hosts that can back up instead. */
   readonly readyHosts: readonly string[];
@@ -175,6 +183,7 @@ export interface SnapshotEvidence extends Pick<
   'id' | 'time' | 'proof' | 'lastUnambiguousId'
 > {
   readonly isImport: boolean;
+  readonly memberNames?: readonly string[] | undefined;
   readonly alarms: readonly string[];
   readonly certificateExpiresAt?: string | undefined;
   readonly v2Data?: SnapshotSummary['etcd']['v2Data'];
@@ -189,6 +198,7 @@ export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
     proof,
     lastUnambiguousId,
     isImport: isIntactDecodedImport(summary),
+    memberNames: etcd.members.map(({ name }) => name),
     alarms: [...new Set(etcd.alarms.map(({ alarm }) => alarm))],
     certificateExpiresAt: etcd.certificateExpiresAt,
     v2Data: etcd.v2Data,

@@ -1,5 +1,6 @@
 export { buildRevokedKeyFinding } from './backup-findings.ts';
 export * from './evidence.ts';
+export { isEtcdOutage, QUORUM_CONFIRMATION_MS } from './etcd-outage.ts';
 export {
   assessHealth,
   getRpoState,
@@ -25,6 +26,8 @@ export {
   formatTruncatedList,
   formatRecoveryInstructions,
   formatRecoveryCommand,
+  formatProblemTitle,
+  needsRecovery,
   type Problem,
   PROBLEM_ACTIONS,
   type ProblemAction,

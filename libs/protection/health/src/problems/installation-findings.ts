@@ -2,6 +2,7 @@
 import { formatTime } from '@etcd-kloset/errors';
 import { findMaintenanceProblems } from './cluster-findings.ts';
 import { type ExpiringLock, type OutdatedKey, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
+import { findFailureReason } from './failure-reasons.ts';
 import { PROBLEM_KINDS } from './problem-kinds.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
@@ -10,6 +11,7 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
   if (error !== undefined)
     yield {
       code: 'store.unavailable',
+      reason: findFailureReason(error),
       cause: `The store ${name} is unavailable: ${asSentence(error.message)}`,
       remedy: error.advice ?? 'Make the store reachable. Until then nothing can be backed up or restored.',
     };
@@ -83,6 +85,7 @@ function buildExpiringLocksFinding(store: string, locks: readonly ExpiringLock[]
   return {
     code: 'lock.expiring',
     severity: hasExpired ? 'error' : 'warning',
+    reason: hasExpired ? 'already expired' : undefined,
     clusters: locks.map(({ cluster }) => cluster),
     cause:
       earliestExpiry === undefined

@@ -53,7 +53,7 @@ const health = (name: string) =>
   );
 
 it.each([
-  [[], ['backup.blocked a']],
+  [[], ['etcd.unavailable a']],
   [['cp2'], ['backup.too-old a', 'backup.blocked a']],
 ])('a blocked host explains old backups only if no other host is ready: %j', (readyHosts, incidents) => {
   const obstacles = [

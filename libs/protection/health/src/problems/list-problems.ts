@@ -35,14 +35,16 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
   );
   const previouslyOpenIds = new Set(previous?.problems.map(({ id }) => id));
   const candidatesById = new Map<string, Candidate>();
+  const confirmedIds = new Set<string>();
   const addFinding = (
     finding: Finding,
     place: Place,
     clusters: readonly string[],
     hasUnknownClusters = false,
   ) => {
-    const { subject, hasOwnCause, ...problemFields } = finding;
+    const { subject, hasOwnCause, isConfirmed, ...problemFields } = finding;
     const id = buildProblemId(finding.code, place, subject);
+    if (isConfirmed === true) confirmedIds.add(id);
     const problem: Problem = {
       ...problemFields,
       id,
@@ -131,6 +133,7 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
   });
   const isPending = (problem: Problem): boolean =>
     !previouslyOpenIds.has(problem.id) &&
+    !confirmedIds.has(problem.id) &&
     isTooRecentToReport(problem, clustersByName.get(problem.clusters[0] ?? ''), +now, settleMs);
   return {
     time: now.toISOString(),
@@ -149,6 +152,7 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
  */
 const GAP_SETTLING_TIMES = 10;
 const FINDINGS_OF_HOSTS: readonly ProblemCode[] = [
+  'etcd.unavailable',
   'backup.blocked',
   'etcd.member-down',
   'host.not-installed',
@@ -226,8 +230,9 @@ function lacksEvidenceToClose(
   if (cluster === undefined) return store?.hasUnknownClusters === true;
   if (cluster.isRetired === true) return false;
   if (cluster.backups === undefined || cluster.undecided?.includes(code) === true) return true;
-  // Only a snapshot shows the state of etcd, so the deletion of all snapshots ends none of its problems.
-  if (code.startsWith('etcd.') && cluster.backups.latest === undefined) return true;
+  // Only a snapshot shows the state of etcd's data, so the deletion of all snapshots ends none of its problems.
+  if (code.startsWith('etcd.') && !FINDINGS_OF_HOSTS.includes(code) && cluster.backups.latest === undefined)
+    return true;
   // The record of a failure can be lost, so only a newer snapshot shows that it is over.
   return code === 'backup.failed' && (cluster.backups.latest?.time ?? '') < since;
 }

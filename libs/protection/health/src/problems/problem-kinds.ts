@@ -26,6 +26,13 @@ interface ProblemKind {
 
 const LATE_BACKUPS = ['backup.due', 'backup.too-old', 'backup.missing', 'backup.predates-cluster'];
 const INTERRUPTED_CHANGE_LOG = ['change-log.lagging', 'change-log.gap', 'change-log.unusable'];
+const MISSED_BACKUPS = [
+  ...LATE_BACKUPS,
+  'backup.failed',
+  'backup.unverified',
+  'change-log.lagging',
+  'change-log.gap',
+];
 const DELAYED_WORK = [
   ...LATE_BACKUPS,
   ...INTERRUPTED_CHANGE_LOG,
@@ -94,8 +101,12 @@ export const PROBLEM_KINDS = {
   'cluster.left-out': defineProblemKind('critical', 'Cluster is not backed up', OVERDUE, {
     explains: [...LATE_BACKUPS, 'change-log.lagging'],
   }),
+  'etcd.unavailable': defineProblemKind('critical', 'etcd unavailable', ['backup.failed'], {
+    explains: MISSED_BACKUPS,
+    awaitsCatchUp: true,
+  }),
   'backup.blocked': defineProblemKind('critical', 'Next backup would fail', ['backup.failed'], {
-    explains: [...LATE_BACKUPS, 'backup.failed', 'backup.unverified', 'change-log.lagging', 'change-log.gap'],
+    explains: MISSED_BACKUPS,
     awaitsCatchUp: true,
   }),
   'backup.failed': defineProblemKind('critical', 'Backup failed', ['backup.failed'], {

@@ -1,5 +1,5 @@
 import { suggestCommand } from '@etcd-kloset/errors';
-import { type ProblemCode, type Severity } from './problem-kinds.ts';
+import { PROBLEM_KINDS, type ProblemCode, type Severity } from './problem-kinds.ts';
 
 /** The remedies that the product can carry out. Each interface offers them in its own way: as a command, a route or a button. */
 export const PROBLEM_ACTIONS = [
@@ -27,6 +27,8 @@ export interface Problem {
   readonly hasUnknownClusters?: boolean | undefined;
   /** When the problem began, or else when it was first seen (RFC 3339). */
   readonly since: string;
+  /** The cause in a few words, if the title of the problem's kind does not state it. */
+  readonly reason?: string | undefined;
   readonly cause: string;
   readonly remedy: string;
   readonly action?: ProblemAction | undefined;
@@ -68,6 +70,7 @@ export interface UnconfirmedCluster {
 export interface Finding extends Pick<
   Problem,
   | 'code'
+  | 'reason'
   | 'cause'
   | 'remedy'
   | 'action'
@@ -86,26 +89,41 @@ export interface Finding extends Pick<
   readonly clusters?: readonly string[] | undefined;
   /** The evidence shows a cause of its own, so that no outage explains the finding. */
   readonly hasOwnCause?: boolean | undefined;
+  /** A second test has confirmed the finding, so it needs no settling time. */
+  readonly isConfirmed?: boolean | undefined;
 }
 
-/** The command that restores the state before a loss of data. @param storeAddress default: a placeholder */
-export function formatRecoveryCommand(
-  { restorePoint, clusters: [cluster] }: Pick<Problem, 'restorePoint' | 'clusters'>,
-  storeAddress = 'STORE',
-): string | undefined {
-  if (restorePoint === undefined || cluster === undefined) return undefined;
+export function formatProblemTitle({ code, reason }: Pick<Problem, 'code' | 'reason'>): string {
+  return reason === undefined ? PROBLEM_KINDS[code].title : `${PROBLEM_KINDS[code].title}: ${reason}`;
+}
+
+/** Whether `formatRecoveryCommand` has a command for the problem. */
+export function needsRecovery({ code, restorePoint, endedAt }: Problem): boolean {
+  return restorePoint !== undefined || (code === 'etcd.unavailable' && endedAt === undefined);
+}
+
+/**
+ * The command that restores the state before a loss of data. After an outage of etcd, it names no restore point, because
+ * `recover` then diagnoses the hosts.
+ *
+ * @param storeAddress default: a placeholder
+ */
+export function formatRecoveryCommand(problem: Problem, storeAddress = 'STORE'): string | undefined {
+  const {
+    restorePoint,
+    clusters: [cluster],
+  } = problem;
+  if (!needsRecovery(problem) || cluster === undefined) return undefined;
   const clusterLocation = { store: storeAddress, cluster };
+  if (restorePoint === undefined) return suggestCommand('recover', [], clusterLocation);
   return 'snapshot' in restorePoint
     ? suggestCommand('recover', [restorePoint.snapshot], { ...clusterLocation, time: 'now' })
     : suggestCommand('recover', ['latest'], { ...clusterLocation, revision: String(restorePoint.revision) });
 }
 
-/**
- * Prefixes a recovery command with the options that the user must add, because a problem contains neither the owner key
- * nor the etcd hosts.
- */
+/** A problem contains neither the owner key nor the etcd hosts, but the workstation remembers both. */
 export function formatRecoveryInstructions(command: string): string {
-  return `To restore the whole cluster, add the owner key (--key-file) and the etcd hosts (--ssh) to: ${command}`;
+  return `To restore the whole cluster, run this on the workstation that ran \`setup\`, or elsewhere with the owner key (--key-file) and the etcd hosts (--ssh):\n  ${command}`;
 }
 
 /** The first few items, and the number of the others. */

@@ -2,6 +2,8 @@
 import { suggestCommand } from '@etcd-kloset/errors';
 import { SKEW_MS } from '@etcd-kloset/kloset';
 import { MINUTE_MS } from '@etcd-kloset/timing';
+import { findEtcdOutage } from './etcd-outage.ts';
+import { findFailureReason } from './failure-reasons.ts';
 import { type ClusterEvidence, type Readiness } from './evidence.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
@@ -69,13 +71,15 @@ export function* findReadinessProblems(
     yield {
       code: 'etcd.alarm',
       since: alarms.at,
+      reason: alarms.types.join(' and '),
       cause: `etcd has raised ${alarms.types.join(' and ')}.`,
       remedy: 'Fix the cause, and run `etcdctl alarm disarm`.',
     };
   const { common, separate, readyHosts } = groupObstacles(current);
   if (common.length > 0) {
     const hasBackupSince = common.every(({ at }) => at < (backups?.restorable?.time ?? ''));
-    yield { ...buildBlockedFinding(common, []), severity: hasBackupSince ? 'warning' : 'critical' };
+    const outage = hasBackupSince ? undefined : findEtcdOutage(common, backups?.latest?.memberNames);
+    yield outage ?? { ...buildBlockedFinding(common, []), severity: hasBackupSince ? 'warning' : 'critical' };
   }
   for (const obstacle of separate) {
     // If the host's member is down, that finding follows with the same subject, and replaces this one.
@@ -86,15 +90,13 @@ export function* findReadinessProblems(
 }
 
 function buildBlockedFinding(obstacles: readonly Obstacle[], readyHosts: readonly string[]): Finding {
-  const { since } = obstacles[0]!;
-  // A lost quorum explains more than one host's stopped member.
-  const { host, message, advice } =
-    obstacles.find(({ code }) => code === 'etcd.no-leader' || code === 'etcd.timeout') ?? obstacles[0]!;
+  const { since, host, code, message, advice } = obstacles[0]!;
   const hosts = formatTruncatedList(obstacles.map((each) => each.host).sort());
   const takeover = readyHosts.length === 0 ? '' : `, but ${formatTruncatedList(readyHosts)} can`;
   return {
     code: 'backup.blocked',
     since,
+    reason: findFailureReason({ code }),
     cause: `${hosts} cannot take a backup${takeover}. ${host} reports: ${asSentence(message)}`,
     remedy: advice ?? `Read the log of etcd-follow.service on ${host}.`,
   };

@@ -1,0 +1,38 @@
+/* The few words with which a problem's title names the error behind it. A pager shows only the title. */
+import { type Failure } from './evidence.ts';
+
+/** An entry that ends with a dot applies to the remaining codes of that library. */
+const REASONS: Readonly<Record<string, string>> = {
+  'etcd.no-leader': 'etcd has no quorum',
+  'etcd.unreachable': 'etcd does not answer',
+  'etcd.timeout': 'etcd does not answer',
+  'etcd.stalled': 'etcd has stalled',
+  'etcd.tls': 'no TLS connection to etcd',
+  'etcd.auth': 'etcd rejects the credentials',
+  'etcd.permission-denied': 'the etcd user lacks the root role',
+  'etcd.file': 'unusable certificate or key for etcd',
+  'etcd.': 'error from etcd',
+  'backup.no-member': 'no etcd member can be read',
+  'backup.not-proven': 'etcd did not verify the snapshot',
+  'backup.bad-attachment': 'unreadable attachment',
+  'backup.spool-full': 'spool folder full',
+  'backup.spool-failed': 'unusable spool folder',
+  'backup.unanswered': 'no host answered',
+  'change-log.gap': 'the change log differs from etcd',
+  'credentials.unreadable': 'unreadable credentials for etcd',
+  'key.ended': 'retired key',
+  'key.': 'unusable key',
+  'keys.command-failed': 'the key command failed',
+  'storage.bad-credentials': 'credentials rejected',
+  'storage.denied': 'access denied',
+  'storage.full': 'store full',
+  'storage.host-key': 'untrusted SSH host key',
+  'storage.clock-skew': 'wrong clock',
+  'storage.read-only': 'read-only store',
+};
+
+/** @returns undefined if the code says no more than the title of the problem's kind */
+export function findFailureReason({ code }: Pick<Failure, 'code'>): string | undefined {
+  const key = [code, code.replace(/\..*/s, '.')].find((each) => Object.hasOwn(REASONS, each));
+  return key && REASONS[key];
+}
