@@ -15,7 +15,7 @@ interface Status {
 const keysIn = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, index) => `${prefix}${index}`);
 
-await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
+await describeWith(requireEtcd(), 'the message about a mass deletion', (tools) => {
   let at: TestStore;
   let etcd: EtcdCluster;
   let client: Awaited<ReturnType<EtcdCluster['createClient']>>;
@@ -127,6 +127,37 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', () => {
     expect(await runPrinted(remedy, 0, '--yes')).toMatchObject({ code: 0 });
     expect(await dump()).toEqual(before);
     expect(await listDeletions()).toEqual([]);
+  });
+
+  it.each([
+    ['with continuous backup', true],
+    ['between two snapshots', false],
+  ])('closes a deletion %s once etcd runs on a restore from before it', async (_, isFollowed) => {
+    await put(keysIn('/apisix/routes/', 60));
+    const { snapshot: before } = JSON.parse((await run('backup', '--json')).stdout) as { snapshot: string };
+    if (isFollowed) await follow();
+    await etcd.etcdctl(['del', '--prefix', '/apisix/']);
+    if (isFollowed) await listDeletions();
+    follower?.process.kill('SIGTERM');
+    await follower?.result;
+    await run('backup');
+    const [member] = etcd.members;
+    const listCodes = async (): Promise<string[]> =>
+      (JSON.parse((await run('status', '--json')).stdout) as Status).problems.map(({ code }) => code);
+    const restoreAndBackUp = async (snapshot: string): Promise<void> => {
+      await member!.stop();
+      await member!.removeData();
+      const target = ['--data-dir', member!.dataDir, '--etcdutl', tools.etcdutl!];
+      expect(await run('restore', snapshot, ...target)).toMatchObject({ code: 0 });
+      expect(await listCodes()).toContain('etcd.mass-deletion');
+      await member!.start();
+      expect(await run('backup')).toMatchObject({ code: 0 });
+    };
+
+    await restoreAndBackUp('latest');
+    expect(await listCodes()).toContain('etcd.mass-deletion');
+    await restoreAndBackUp(before);
+    expect(await listCodes()).toEqual([]);
   });
 
   it('offers to revert a deleted namespace, and acknowledges the deletion', async () => {

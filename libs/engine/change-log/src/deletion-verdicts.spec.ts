@@ -74,7 +74,7 @@ describe.each([
   ): MassDeletion[] =>
     findMassDeletions(
       record(initial, steps, isTransactional, followers),
-      [{ time: new Date(0).toISOString(), rows: { total: 1e6, new: 0 } }],
+      [{ time: new Date(0).toISOString(), rows: { total: 1e6, new: 0 }, etcd: {} }],
       { ...DEFAULT_MASS_DELETION_THRESHOLDS, ...routine },
     );
 

@@ -9,6 +9,7 @@ import {
   buildNewClusterIncidentId,
   type Confirmation,
   findKeyLosses,
+  isRolledBackTo,
   type KeyLoss,
   parseIdTime,
   type RoutineDeletions,
@@ -102,15 +103,18 @@ function describeKeyLoss(loss: KeyLoss, summaries: readonly SnapshotSummary[]): 
   const { before, after, keysBefore, keysAfter, isDeletion } = loss;
   const { restoredFrom, newClusterAfter, lastUnambiguousId } = summaries.find(({ id }) => id === after.id)!;
   const isClusterChange = (newClusterAfter ?? lastUnambiguousId ?? before.lastUnambiguousId) !== undefined;
-  const isRecovered = summaries.some(
-    ({ id, etcd, keys, lastUnambiguousId }) =>
-      id > after.id &&
-      lastUnambiguousId === undefined &&
-      (etcd.timeline ?? 0) > (after.etcd.timeline ?? Infinity) &&
-      keys !== undefined &&
-      before.keys !== undefined &&
-      2 * keys.durable >= before.keys.durable,
-  );
+  // Restores by other tools, and by releases up to 0.5, show only in the number of keys.
+  const isRecovered =
+    isRolledBackTo(summaries, after.etcd.timeline, before.revision) ||
+    summaries.some(
+      ({ id, etcd, keys, lastUnambiguousId }) =>
+        id > after.id &&
+        lastUnambiguousId === undefined &&
+        (etcd.timeline ?? 0) > (after.etcd.timeline ?? Infinity) &&
+        keys !== undefined &&
+        before.keys !== undefined &&
+        2 * keys.durable >= before.keys.durable,
+    );
   if (isClusterChange || isRecovered || (!isDeletion && restoredFrom !== undefined)) return [];
   const earlier = before.id === after.id ? 'the restored cluster' : `${before.id}, the one before it,`;
   return [

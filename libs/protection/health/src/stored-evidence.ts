@@ -268,7 +268,7 @@ async function readOpenMassDeletions(
   );
   const recent = logged.filter(({ until }) => Date.parse(until) > openSinceMs);
   return {
-    massDeletions: [...recent, ...listUnloggedDeletions(losses, logged)],
+    massDeletions: [...recent, ...listUnloggedDeletions(losses, logged, snapshots)],
     keyLosses: losses.map(({ before, after }) => ({
       before: { id: before.id, time: before.time },
       after: { id: after.id, time: after.time },

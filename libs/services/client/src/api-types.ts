@@ -3427,7 +3427,7 @@ export interface components {
         isMostKeys?: boolean;
         /** @description Apart from the deleted namespaces, too few keys were deleted to be reported. */
         isOnlyNamespaces?: boolean;
-        /** @description The deleted keys were created again. */
+        /** @description The deleted keys were created again, or the cluster was restored to an earlier point. */
         isRestored?: boolean;
         /** @description The number of deleted keys by resource kind. */
         kinds: {
@@ -3486,7 +3486,7 @@ export interface components {
         isMostKeys?: boolean;
         /** @description Apart from the deleted namespaces, too few keys were deleted to be reported. */
         isOnlyNamespaces?: boolean;
-        /** @description The deleted keys were created again. */
+        /** @description The deleted keys were created again, or the cluster was restored to an earlier point. */
         isRestored?: boolean;
         /** @description The number of deleted keys by resource kind. */
         kinds: {
@@ -6134,7 +6134,7 @@ export interface components {
       isMostKeys?: boolean;
       /** @description Apart from the deleted namespaces, too few keys were deleted to be reported. */
       isOnlyNamespaces?: boolean;
-      /** @description The deleted keys were created again. */
+      /** @description The deleted keys were created again, or the cluster was restored to an earlier point. */
       isRestored?: boolean;
       /** @description The number of deleted keys by resource kind. */
       kinds: {

@@ -570,6 +570,7 @@ export {
 } from './journal/entry-lifetimes.ts';
 export { probeWrite, probeWriteAsMonitor } from './store/probe-write.ts';
 export { describeTampering } from './tampering/tampered-objects.ts';
+export { isRolledBackTo } from './change-log/rolled-back.ts';
 export { describeTamperedBackups, rethrowWithTampering } from './tampering/explain-missing-backups.ts';
 export {
   areFindingsFlooded,

@@ -5,6 +5,7 @@
 import { type RowOverlap, sharesClusterIdOrPeerUrl } from '@etcd-kloset/change-log';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type ExaminedKeys } from './key-sample.ts';
+import { type RecordedRestore } from './recorded-restores.ts';
 import { type CompareRows } from './row-overlap.ts';
 
 /** The properties of a new snapshot that are compared with earlier snapshots of the same name. */
@@ -16,8 +17,8 @@ export interface Newcomer {
   readonly compactRevision: number;
   /** Undefined if the database could not be decoded. */
   readonly keys: ExaminedKeys | undefined;
-  /** Returns the snapshot from which a recorded restore has produced this data. */
-  readonly findRestoredSnapshotId: (earlier: SnapshotSummary) => Promise<string | undefined>;
+  /** Returns the recorded restore that has produced this data. */
+  readonly findRecordedRestore: (earlier: SnapshotSummary) => Promise<RecordedRestore | undefined>;
   readonly compareRows: CompareRows;
 }
 
@@ -41,7 +42,7 @@ export async function isSameCluster(
   if (hasSameUid !== undefined) return hasSameUid;
   const overlap = await newcomer.compareRows(earlier);
   if (overlap !== undefined && continuesHistory(newcomer, earlier, overlap)) return true;
-  return (await newcomer.findRestoredSnapshotId(earlier)) !== undefined || (overlap && false);
+  return (await newcomer.findRecordedRestore(earlier)) !== undefined || (overlap && false);
 }
 
 function continuesHistory(newcomer: Newcomer, earlier: SnapshotSummary, overlap: RowOverlap): boolean {

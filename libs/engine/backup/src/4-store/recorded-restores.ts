@@ -21,17 +21,19 @@ interface RestoredData extends Pick<Newcomer, 'revision' | 'compareRows'> {
   readonly wasBumpedAfter: (revision: number) => boolean;
 }
 
+export type RecordedRestore = Required<Pick<SnapshotSummary, 'restoredFrom' | 'restoredTo'>>;
+
 /**
- * Returns the snapshot of the newest recorded restore that a database continues.
+ * Returns the newest recorded restore that a database continues.
  *
  * @param previous the last snapshot of the cluster before that restore was used
  * @throws StorageError
  */
-export async function findRestoredSnapshotId(
+export async function findRecordedRestore(
   cluster: Cluster,
   data: RestoredData,
   previous: SnapshotSummary,
-): Promise<string | undefined> {
+): Promise<RecordedRestore | undefined> {
   const since = new Date(Date.parse(previous.time) - MAX_RECORD_AGE_MS);
   const journal = await tolerateDeniedJournal(cluster, listJournal(cluster, { since }));
   const restores = (await readJournalEntries(cluster, ACCESS_ENTRY, journal)).entries.filter(
@@ -49,7 +51,10 @@ export async function findRestoredSnapshotId(
     if (overlap === undefined || (overlap.divergedRevision ?? Infinity) <= restoredRevision) continue;
     // If all restored rows have been overwritten and compacted since, only the revision bump is left.
     if (overlap.sharedRows > 0 || (overlap.olderRows === 0 && data.wasBumpedAfter(restoredRevision)))
-      return summary.id;
+      return {
+        restoredFrom: summary.id,
+        restoredTo: { timeline: summary.etcd.timeline, revision: restoredRevision },
+      };
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 import { hasRevisionBumpAfter, type HistoryEnd, type TimelineLink } from '@etcd-kloset/change-log';
 import { type SnapshotSummary, confirmIncidents, buildNewClusterIncidentId } from '@etcd-kloset/kloset';
-import { findRestoredSnapshotId } from '../4-store/recorded-restores.ts';
+import { findRecordedRestore } from '../4-store/recorded-restores.ts';
 import {
   findAmbiguityWithConcurrentBackup,
   findConcurrentFirstBackup,
@@ -22,7 +22,7 @@ export async function identifyCluster(
     compareRows,
   }: { end: HistoryEnd | undefined; link: TimelineLink | undefined; compareRows: CompareRows },
   { revision, compactRevision, keys, sequence: rowSequence }: ScannedContent,
-): Promise<Pick<SnapshotSummary, 'lastUnambiguousId' | 'newClusterAfter' | 'restoredFrom'>> {
+): Promise<Pick<SnapshotSummary, 'lastUnambiguousId' | 'newClusterAfter' | 'restoredFrom' | 'restoredTo'>> {
   // Prefer the last snapshot of the live cluster. The parent may be an imported file, which does not show which cluster
   // the name refers to.
   const previousSnapshot = storedHistoryEnd?.snapshot ?? parent.summary;
@@ -45,7 +45,7 @@ export async function identifyCluster(
     continuesPreviousTimeline &&
     (previousSnapshot.lastUnambiguousId ?? parent.read.otherClusterSnapshot ?? concurrentBackup) === undefined
   )
-    return { restoredFrom: previousSnapshot.restoredFrom };
+    return { restoredFrom: previousSnapshot.restoredFrom, restoredTo: previousSnapshot.restoredTo };
   const compareRowsIncludingChangeLog: CompareRows = (snapshot) =>
     rowSequence && storedHistoryEnd
       ? compareWithSnapshotAndChangeLog(
@@ -72,7 +72,7 @@ export async function identifyCluster(
     revision,
     compactRevision,
     keys,
-    findRestoredSnapshotId: (earlier) => findRestoredSnapshotId(cluster, restoredData, earlier),
+    findRecordedRestore: (earlier) => findRecordedRestore(cluster, restoredData, earlier),
     compareRows: compareRowsIncludingChangeLog,
   };
   const foundId =
@@ -87,11 +87,7 @@ export async function identifyCluster(
       )));
   const unambiguousId = foundId && (await skipRejectedCluster(cluster, newSnapshot, foundId, parent.listing));
   if (unambiguousId === undefined)
-    return {
-      restoredFrom: newSnapshot.isRolledBack
-        ? await newSnapshot.findRestoredSnapshotId(previousSnapshot)
-        : undefined,
-    };
+    return newSnapshot.isRolledBack ? { ...(await newSnapshot.findRecordedRestore(previousSnapshot)) } : {};
   if (isNewCluster === true) await confirmIncidents(cluster, [buildNewClusterIncidentId(unambiguousId)]);
   else if (!(await isNewClusterConfirmed(cluster, unambiguousId)))
     return { lastUnambiguousId: unambiguousId };

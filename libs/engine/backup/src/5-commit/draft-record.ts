@@ -60,7 +60,7 @@ export async function buildSnapshotDraft(
     scannedContent.compactRevision,
     new Set([scannedContent.revision]),
   ).get(scannedContent.revision);
-  const { lastUnambiguousId, newClusterAfter, restoredFrom } = await identifyCluster(
+  const { lastUnambiguousId, newClusterAfter, restoredFrom, restoredTo } = await identifyCluster(
     options,
     parent,
     { end: storedHistoryEnd, link: timelineLink, compareRows },
@@ -124,6 +124,7 @@ export async function buildSnapshotDraft(
       lastUnambiguousId,
       newClusterAfter,
       restoredFrom,
+      restoredTo,
       contestedBy:
         options.isNewCluster === true || newClusterAfter !== undefined
           ? undefined

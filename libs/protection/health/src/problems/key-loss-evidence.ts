@@ -1,9 +1,11 @@
 import {
   isLossOfMostKeys,
+  isRolledBackTo,
   type KeyLoss,
   MASS_DELETION_LOOKBACK_MS,
   mergeFolders,
   OTHER_KEYS,
+  type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { type MassDeletionEvidence } from './evidence.ts';
 
@@ -16,8 +18,9 @@ const MAX_PREFIXES = 3;
 export function listUnloggedDeletions(
   losses: readonly KeyLoss[],
   logged: readonly MassDeletionEvidence[],
+  snapshots: readonly SnapshotSummary[],
 ): MassDeletionEvidence[] {
-  return losses.flatMap(({ before, after, keysBefore, keysAfter, isDeletion, isRestored }) => {
+  return losses.flatMap(({ before, after, keysBefore, keysAfter, isDeletion }) => {
     const earliestMs = Date.parse(before.time) - MASS_DELETION_LOOKBACK_MS;
     const loggedBetween = logged
       .filter((each) => each.revisionBefore < after.revision && Date.parse(each.since) >= earliestMs)
@@ -33,6 +36,7 @@ export function listUnloggedDeletions(
     if (!isDeletion || (isMostlyLogged && !hasFurtherLoss)) return [];
     const deleted = (isMostlyLogged ? remaining.keysBefore : keysBefore) - keysAfter;
     const isKubernetes = (before.keys?.namespaces.length ?? 0) > 0;
+    const revisionBefore = isMostlyLogged ? lastLoggedRevision : before.revision;
     return {
       since: after.time,
       deleted,
@@ -44,8 +48,8 @@ export function listUnloggedDeletions(
         ),
       ],
       isMostKeys: true,
-      isRestored,
-      revisionBefore: isMostlyLogged ? lastLoggedRevision : before.revision,
+      isRestored: isRolledBackTo(snapshots, after.etcd.timeline, revisionBefore),
+      revisionBefore,
     };
   });
 }

@@ -298,18 +298,19 @@ describe('a mass deletion', () => {
   });
 
   it('does not explain a loss between two snapshots that were taken after it', () => {
-    const [before, after] = [42, 43].map((revision) => ({ time: deletion.since, revision }));
+    const [before, after] = [42, 43].map((revision) => ({ time: deletion.since, revision, etcd: {} }));
     const loss = { before, after, keysBefore: 6, keysAfter: 0, isDeletion: true } as KeyLoss;
-    expect(listUnloggedDeletions([loss], [{ ...deletion, lastRevision: 42 }])).toHaveLength(1);
-    expect(listUnloggedDeletions([loss], [{ ...deletion, lastRevision: 43 }])).toEqual([]);
+    expect(listUnloggedDeletions([loss], [{ ...deletion, lastRevision: 42 }], [])).toHaveLength(1);
+    expect(listUnloggedDeletions([loss], [{ ...deletion, lastRevision: 43 }], [])).toEqual([]);
   });
 
   it('does not hide the loss of the remaining keys after the follower stopped', () => {
-    const [before, after] = [40, 50].map((revision) => ({ time: deletion.since, revision }));
+    const [before, after] = [40, 50].map((revision) => ({ time: deletion.since, revision, etcd: {} }));
     const list = (keysAfter: number) =>
       listUnloggedDeletions(
         [{ before, after, keysBefore: 100, keysAfter, isDeletion: true } as KeyLoss],
         [{ ...deletion, deleted: 70, lastRevision: 43 }],
+        [],
       );
     expect(list(2)).toMatchObject([{ deleted: 28, revisionBefore: 43 }]);
     expect(list(27)).toEqual([]);

@@ -37,8 +37,6 @@ export interface KeyLoss extends KeyCounts {
   readonly after: CountedSnapshot;
   /** False if the cause is a restore, a loss of etcd's data or a change of cluster, and if the counts are estimated from rows. */
   readonly isDeletion: boolean;
-  /** A later snapshot has as many keys as before. */
-  readonly isRestored?: boolean;
 }
 
 /** Fewer lost keys count only if etcd is left empty. */
@@ -69,17 +67,7 @@ export function findKeyLosses(
     if (loss !== undefined) losses.push(loss);
     if (loss !== undefined || previous === undefined || !isExtraBaseSnapshot(after)) lastScheduled = after;
   }
-  return losses.map((loss) => ({
-    ...loss,
-    isRestored: backups
-      .slice(backups.indexOf(loss.after) + 1)
-      .some(
-        ({ keys, lastUnambiguousId }) =>
-          keys !== undefined &&
-          lastUnambiguousId === undefined &&
-          countProtectedKeys(keys, routine) >= loss.keysBefore,
-      ),
-  }));
+  return losses;
 }
 
 /** Returns undefined if retention has removed several snapshots in between, because a slow decline would then look like one loss. */

@@ -2,7 +2,9 @@ import { findMassDeletions } from './mass-deletions.ts';
 import { type SegmentActivity } from './segment-schema.ts';
 
 const POLICY = { minKeys: 20, minPercent: 2 };
-const cluster = (rows: number) => [{ time: new Date(0).toISOString(), rows: { total: rows, new: 0 } }];
+const cluster = (rows: number) => [
+  { time: new Date(0).toISOString(), rows: { total: rows, new: 0 }, etcd: {} },
+];
 
 /** One segment per minute. Minute N holds the revisions from 1000 × N + 1, and its deletions start at 1000 × N + 500. */
 function changeLog(
@@ -48,6 +50,30 @@ describe('findMassDeletions', () => {
       },
     ]);
   });
+
+  it.each([
+    [true, 'the revision before it', 3, { timeline: 2, revision: 20_499 }, undefined],
+    [false, 'its first revision', 3, { timeline: 2, revision: 20_500 }, undefined],
+    [true, 'an earlier timeline', 3, { timeline: 1, revision: 90_000 }, undefined],
+    [false, 'a later timeline', 4, { timeline: 3, revision: 5 }, undefined],
+    [true, 'an older imported file', 3, { revision: 5 }, undefined],
+    [false, 'the start of its own timeline', 2, { timeline: 1, revision: 5 }, undefined],
+    [false, 'the revision before it, in another cluster', 3, { timeline: 2, revision: 20_499 }, 'earlier'],
+  ])(
+    'counts a deletion as restored (%s) by a restore to %s',
+    (isRestored, _, timeline, restoredTo, lastUnambiguousId) => {
+      const log = changeLog([...repeat(20), { secrets: 60 }]).map((segment) => ({ ...segment, timeline: 2 }));
+      const snapshots = cluster(1000).map((each) => ({
+        ...each,
+        etcd: { timeline },
+        restoredTo,
+        lastUnambiguousId,
+      }));
+      expect(findMassDeletions(log, snapshots, POLICY).map((each) => each.isRestored === true)).toEqual([
+        isRestored,
+      ]);
+    },
+  );
 
   it('puts the restore point before the update that marked the namespace for deletion', () => {
     const marked = { minute: 19, kind: 'namespaces', written: 1, deleted: 0, firstUpdate: 19_990 };

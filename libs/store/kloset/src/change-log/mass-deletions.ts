@@ -28,6 +28,7 @@ import {
 import { decodeKeyGroups, findFewestKeysLeft, findLastDeletion } from './key-groups.ts';
 import { findNamespaceDeletions } from './namespace-deletions.ts';
 import { isDeletionRestored } from './restored-deletions.ts';
+import { isRolledBackTo, type RestoredSnapshot } from './rolled-back.ts';
 import {
   createRoutineFilter,
   hasFolders,
@@ -74,7 +75,7 @@ export interface MassDeletion {
   readonly isOnlyNamespaces?: boolean | undefined;
   /** More keys were lost than the cluster had left. */
   readonly isMostKeys?: boolean | undefined;
-  /** The deleted keys were created again. It is never set for Kubernetes objects. */
+  /** The cluster was restored to a point before the deletion, or keys outside Kubernetes were created again. */
   readonly isRestored?: boolean | undefined;
   /** Further deletions that `deleted` omits, because their keys were created or restored during the period. */
   readonly deletedAgain?: number | undefined;
@@ -103,11 +104,19 @@ type Snapshot = Pick<SnapshotSummary, 'time' | 'rows' | 'keys'>;
  */
 export function findMassDeletions(
   segments: readonly CountedSegment[],
-  snapshots: readonly Snapshot[],
+  snapshots: readonly (Snapshot & RestoredSnapshot)[],
   policy: Omit<MassDeletionPolicy, 'hold'>,
 ): MassDeletion[] {
-  return collectActivityByTimeline(segments)
-    .flatMap((activity) => findMassDeletionsInActivity(activity, snapshots, policy))
+  return [...Map.groupBy(segments, ({ timeline }) => timeline)]
+    .flatMap(([timeline, ofTimeline]) =>
+      collectActivityByTimeline(ofTimeline)
+        .flatMap((activity) => findMassDeletionsInActivity(activity, snapshots, policy))
+        .map((deletion) =>
+          isRolledBackTo(snapshots, timeline, deletion.revisionBefore)
+            ? { ...deletion, isRestored: true }
+            : deletion,
+        ),
+    )
     .sort((a, b) => +a.since - +b.since);
 }
 

@@ -133,6 +133,8 @@ export const summarySchema = z.object({
   newClusterAfter: z.string().optional(),
   /** The snapshot from which a recorded restore began this timeline. */
   restoredFrom: z.string().optional(),
+  /** The point to which that restore returned. Releases up to 0.5 did not record it. */
+  restoredTo: z.object({ timeline: z.number().int().positive().optional(), revision }).optional(),
   /** Set if the backup was requested outside the schedule: how long after `time` retention keeps it. */
   keepForMs: z.number().nonnegative().optional(),
   /** Set if a worker of the services took the snapshot. */

@@ -60,12 +60,16 @@ export async function describeTamperedBackups({
   return undefined;
 }
 
+/** Nested callers must not search the versions again for the same error. */
+const explainedErrors = new WeakSet<object>();
+
 /** Rethrows an error. If it reports a missing backup in a store that was tampered with, it then names that cause. */
 export async function rethrowWithTampering(error: unknown, search: Search): Promise<never> {
-  if (!isKlosetError(error) || !MISSING_BACKUP_CODES.test(error.code) || error.advice === TAMPERING_ADVICE)
+  if (!isKlosetError(error) || !MISSING_BACKUP_CODES.test(error.code) || explainedErrors.has(error))
     throw error;
   const tampering = await describeTamperedBackups(search);
   if (tampering === undefined) throw error;
+  explainedErrors.add(error);
   // The error keeps its class and its code, on which callers and scripts depend.
   throw Object.assign(error, {
     message: `the restore point was not found, and ${tampering}`,
