@@ -185,7 +185,7 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', (tools) =
     expect((await run('revert')).stdout).toMatch(
       / namespace shop deleted, and 1 more\n {2}etcd-kloset revert \d+\.\.\d+ --scope namespace\/shop /,
     );
-    expect(await runPrinted(remedy, 1)).toMatchObject({ code: 0 });
+    expect(await runPrinted(remedy, 1, '--yes')).toMatchObject({ code: 0 });
     expect(await listDeletions()).toEqual([]);
   });
 });

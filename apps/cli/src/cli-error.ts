@@ -39,6 +39,10 @@ type CliErrorCode =
   | 'moment.none'
   /** The user did not confirm the plan. */
   | 'recover.not-agreed'
+  /** The user did not confirm the incidents. */
+  | 'confirm.not-agreed'
+  /** No open incident of the cluster has this id. */
+  | 'confirm.not-open'
   /** The user did not confirm the plan of a `policy` command. */
   | 'policy.not-agreed'
   /** The user did not confirm the plan of a revert. */

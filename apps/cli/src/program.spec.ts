@@ -119,6 +119,6 @@ describe('the help of a command', () => {
   });
 
   it('names the options that have no environment variable', async () => {
-    expect(await help('backup')).toMatch(/Command line only:\s+--new-cluster\./);
+    expect(await help('confirm')).toMatch(/Command line only:\s+--yes\./);
   });
 });

@@ -171,7 +171,7 @@ export function describeLostQuorum(
 
   it('has that run reversed from its safety backup, after retention has forgotten the other snapshots', async () => {
     // The second restore left one of five keys, so retention stops until the operator accepts that.
-    await expect(runCli('forget --keep-last 1')).rejects.toThrow('run this command again with --accept');
+    await expect(runCli('forget --keep-last 1')).rejects.toThrow('etcd-kloset confirm');
     await runCli('forget --keep-last 1 --accept');
     expect(await runCli('snapshots --forgotten')).toMatch(/\d{8}t\d{9}z/);
     expect(second.safetyBackup?.pinnedUntil).toBeDefined();

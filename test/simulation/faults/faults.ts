@@ -95,8 +95,8 @@ export const FAULTS: readonly Fault[] = [
   {
     name: "a host's confirmation releases what an incident holds",
     file: 'libs/engine/retention/src/incidents.ts',
-    original: "needsOwner(time) ? ['owner'] :",
-    replacement: "needsOwner(time) ? ['owner', 'keeper'] :",
+    original: "(role === 'keeper' && !needsOwner)",
+    replacement: "role === 'keeper'",
     caughtBy: 'misuse/own-agreement',
   },
   {

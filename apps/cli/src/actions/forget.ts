@@ -1,3 +1,4 @@
+import { suggestCommand } from '@etcd-kloset/errors';
 import {
   withMarkersBufferedIfFull,
   withSharedChangeLogReads,
@@ -243,10 +244,8 @@ function warnAboutPlan(plan: ForgetPlan, report: ForgetInvocation['report']): vo
     report.note(
       `the policy of ${name} needs ${formatCountWithNoun(revivedIds.length, 'forgotten snapshot')} again`,
     );
-  for (const { message, isSilenced, needsOwner } of incidents.filter(({ isViolation }) => !isViolation)) {
-    const advice = needsOwner
-      ? 'run `etcd-kloset policy agree` with the owner key'
-      : 'run this command again with --accept';
+  for (const { id, message, isSilenced, needsOwner } of incidents.filter(({ isViolation }) => !isViolation)) {
+    const advice = `run \`${suggestCommand('confirm', [id], { cluster: name })}\`${needsOwner ? ' with the owner key' : ''}`;
     const sentence = `the earlier restore points of ${name} are held: ${message}. If you need nothing more from them, ${advice}`;
     if (isSilenced) report.note(sentence);
     else report.warn(sentence);

@@ -1,18 +1,12 @@
 import { formatFields } from '@etcd-kloset/errors';
 import {
-  type Cluster,
   DEFAULT_POLICY,
   describePolicy,
   formatPolicyChanges,
-  type KeyRing,
   KlosetStoreError,
-  listClusters,
   type ProtectionPolicy,
   readPolicy,
   recordPolicy,
-  requireKnownClusterName,
-  selectClusters,
-  type Store,
   listWitnessedPolicyIds,
   type EffectivePolicy,
   type PolicySource,
@@ -35,30 +29,12 @@ import { type Action, type ExitCode, type Invocation } from '../commands/command
 import type { policySetOptions, policySettleOptions, policyShowOptions } from '../commands/policy.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { formatCountWithNoun, formatTime } from '../output/format.ts';
+import { formatSettings, formatSettlementSteps } from '../output/policy-text.ts';
 import { formatPreview } from '../output/retention-preview.ts';
+import { findClusters, findOneCluster } from '../store/named-clusters.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { readPolicyVariables, toPolicyValues } from '../store/policy-overrides.ts';
-
-interface NamedCluster {
-  readonly cluster: Cluster;
-  readonly name: string;
-}
-
-async function findClusters(store: Store, ring: KeyRing, name: string | undefined): Promise<NamedCluster[]> {
-  if (name === undefined) return listClusters(store, ring);
-  await requireKnownClusterName(store, ring, name);
-  return (await selectClusters(store, ring, name)).map((cluster) => ({ cluster, name }));
-}
-
-async function findOneCluster(store: Store, ring: KeyRing, name: string | undefined): Promise<NamedCluster> {
-  const clusters = await findClusters(store, ring, name);
-  if (clusters.length === 1) return clusters[0]!;
-  throw new UsageError(
-    `The store has ${formatCountWithNoun(clusters.length, 'cluster')}.`,
-    'Give --cluster NAME.',
-  );
-}
 
 export const showPolicy: Action<typeof policyShowOptions> = (invocation) =>
   withStore<ExitCode>(invocation, 'read', async (store, ring) => {
@@ -132,12 +108,6 @@ function formatReview(
     ),
     ...incidents.map(({ message, isViolation }) => `${isViolation ? 'VIOLATION' : 'HOLD'}: ${message}`),
   ].join('\n');
-}
-
-function formatSettings(policy: ProtectionPolicy): string {
-  return formatFields(
-    describePolicy(policy).map(([label, text]) => [label, text === 'none' ? undefined : text]),
-  );
 }
 
 export const setPolicy: Action<typeof policySetOptions> = (invocation) =>
@@ -227,17 +197,6 @@ export const agreeToViolations: Action<typeof policySettleOptions> = (invocation
 export const reverseViolations: Action<typeof policySettleOptions> = (invocation) =>
   settle(invocation, 'reverse');
 
-/** A settlement gives up the unreadable policy entries, which may have kept more than the last readable one. */
-function describeFallbackPolicy({ stored, signsPolicy }: Settlement): string[] {
-  if (stored.rejected.length === 0 || !signsPolicy) return [];
-  const policy = stored.layers.owner ?? stored.policy;
-  if (policy === undefined) return ['No readable policy remains. Store one with `etcd-kloset policy set`.'];
-  return [
-    'The last readable policy will apply. If it is outdated, run `etcd-kloset policy set` instead.',
-    formatSettings(policy),
-  ];
-}
-
 function settle(
   invocation: Invocation<typeof policySettleOptions>,
   verdict: Settlement['verdict'],
@@ -249,16 +208,10 @@ function settle(
     const { incidents, forget, unforget, unpin } = settlement;
     const settled = incidents.map(({ message }) => message);
     if (settled.length > 0) {
-      const listSteps = (verb: string, ids: readonly string[]): string[] =>
-        ids.map((id) => `  ${verb} ${id}`);
       const plan = [
         ...settled,
         `Plan for ${name}:`,
-        ...listSteps('restore', unforget),
-        ...listSteps('unpin', unpin),
-        ...listSteps('release for deletion', forget),
-        '  release the held restore points',
-        ...describeFallbackPolicy(settlement),
+        ...formatSettlementSteps(settlement),
         formatPreview(
           await previewRetention(cluster, (simulated) =>
             applySettlement({ ...settlement, cluster: simulated }, { signal, onWait: report.note }),

@@ -13,8 +13,9 @@ import {
   toHealthDocument,
 } from '@etcd-kloset/health';
 import { DRILL_REMINDER_MS, findConfigFolder, isHostOfSetup, readHostVariables } from '@etcd-kloset/hosts';
-import { isKlosetError } from '@etcd-kloset/errors';
+import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
 import {
+  type Cluster,
   clusterByName,
   findNewestSnapshot,
   type KeyRing,
@@ -29,6 +30,7 @@ import { type Environment } from '../options/resolve-options.ts';
 import { exitCodeForError } from '../output/failure.ts';
 import { formatCount, formatDuration, formatTime } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
+import { noteFurtherRemovals } from '../output/retention-preview.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { formatTable } from '../output/table.ts';
 import { toStatusPolicy } from '../store/status-policy.ts';
@@ -98,7 +100,7 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     if (options.acknowledgeDeletion !== undefined) {
       const storedCluster = clusterByName(store, ring, cluster!);
       if ((await findNewestSnapshot(storedCluster, () => true)) !== undefined) {
-        await confirmIncidents(storedCluster, [options.acknowledgeDeletion]);
+        await confirmWithPreview(storedCluster, [options.acknowledgeDeletion], report);
         report.note(`acknowledged for ${cluster!}: ${options.acknowledgeDeletion}`);
       }
     }
@@ -164,28 +166,46 @@ async function acknowledgeProblems(
   const problemsToAcknowledge = problems.filter(({ acknowledgement }) => acknowledgement !== undefined);
   if (problemsToAcknowledge.length === 0) report.note('no open problem needs to be acknowledged');
   for (const [cluster, ofCluster] of Map.groupBy(problemsToAcknowledge, ({ clusters }) => clusters[0]!)) {
-    await confirmIncidents(
+    await confirmWithPreview(
       clusterByName(store, ring, cluster),
       ofCluster.map(({ acknowledgement }) => acknowledgement!),
+      report,
     );
     for (const { cause } of ofCluster) report.note(`acknowledged for ${cluster}: ${cause}`);
   }
 }
 
-/** How each action is carried out on the command line. */
-const ACTION_HINTS: Readonly<Partial<Record<ProblemAction, string>>> = {
-  'confirm-new-cluster': 'Only if it is a new cluster, run `etcd-kloset backup --new-cluster`.',
-  acknowledge: 'If it was intended, confirm that with `etcd-kloset status --acknowledge`.',
-  'renew-key': 'Run `etcd-kloset setup --ssh HOSTS` for each, with the owner key or a new writer key.',
-  'accept-retention':
-    'If it was intended, confirm that with `etcd-kloset forget --accept`, with the owner key if that signed the policy.',
-  drill: 'The command is `etcd-kloset drill`.',
-};
+async function confirmWithPreview(cluster: Cluster, ids: readonly string[], report: Report): Promise<void> {
+  const record = (handle: Cluster): Promise<void> => confirmIncidents(handle, ids);
+  if (cluster.ring.role !== 'writer') await noteFurtherRemovals(report, cluster, record);
+  await record(cluster);
+}
+
+/** Says how the problem's action is carried out on the command line. */
+function formatActionHint({
+  action,
+  acknowledgement,
+  store,
+  clusters: [cluster],
+}: Problem): string | undefined {
+  const confirm = suggestCommand('confirm', acknowledgement === undefined ? [] : [acknowledgement], {
+    store,
+    cluster,
+  });
+  const hints: Partial<Record<ProblemAction, string>> = {
+    'confirm-new-cluster': `Only if it is a new cluster, run \`${confirm}\`.`,
+    acknowledge: `If it was intended, run \`${confirm}\`.`,
+    'renew-key': 'Run `etcd-kloset setup --ssh HOSTS` for each, with the owner key or a new writer key.',
+    'accept-retention': `If it was intended, run \`${confirm}\`.`,
+    drill: 'The command is `etcd-kloset drill`.',
+  };
+  return action && hints[action];
+}
 
 function formatAdvice(problem: Problem): string {
   const recoveryCommand = formatRecoveryCommand(problem, problem.store);
   // The remedy of an overdue drill already names the commands.
-  const hint = problem.code === 'drill.overdue' ? undefined : problem.action && ACTION_HINTS[problem.action];
+  const hint = problem.code === 'drill.overdue' ? undefined : formatActionHint(problem);
   const deletionCommands = formatDeletionCommands(problem, problem.store);
   return [
     problem.remedy,
@@ -202,7 +222,7 @@ function formatAdviceForTerminal(problem: Problem): string {
   if (recoveryCommand === undefined) return formatAdvice(problem);
   const deletionCommands = formatDeletionCommands(problem, problem.store);
   if (deletionCommands !== undefined) return `${problem.remedy}\n${deletionCommands}`;
-  const hint = problem.action && ACTION_HINTS[problem.action];
+  const hint = formatActionHint(problem);
   return [
     problem.remedy,
     formatRecoveryInstructions(recoveryCommand),

@@ -6,6 +6,7 @@ import { clustersAdd, clustersList, clustersRemove } from './clusters.ts';
 import { type CommandDefinition } from './command.ts';
 import { completion } from './completion.ts';
 import { configCheck, testWebhook } from './config.ts';
+import { confirm } from './confirm.ts';
 import { copy } from './copy.ts';
 import { diff } from './diff.ts';
 import { drill } from './drill.ts';
@@ -52,8 +53,8 @@ export const helpSections: Readonly<Record<string, readonly CommandDefinition[]>
   ],
   'Inspect backups': [snapshots, show, ls, get, find, exportCommand, diff, log, restorePoints],
   'Maintain the store': [
-    ...[status, audit, check, repair, copy, forget, prune, pin],
-    ...[policyShow, policySet, policyAgree, policyReverse],
+    ...[status, confirm, audit, check, repair, copy, forget, prune, pin],
+    ...[policyShow, policySet, policyReverse],
     ...[keysGenerate, keysList, keysAdd, keysRemove, keysRotate, keysWriter, keysMaintenance],
     ...[locksList, locksExtend],
     ...[clustersAdd, clustersList, clustersRemove],
@@ -76,6 +77,7 @@ export const allCommands: readonly CommandDefinition[] = [
   restoreJob,
   unpin,
   stats,
+  policyAgree,
   defineDeprecatedAlias('moments', restorePoints),
   defineDeprecatedAlias('keys keeper', keysMaintenance),
   defineDeprecatedAlias('config check', configCheck),

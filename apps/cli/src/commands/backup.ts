@@ -9,7 +9,7 @@ import {
   storeOption,
 } from '../options/shared-options.ts';
 import {
-  confirmationFlag,
+  formerConfirmationFlag,
   choiceOption,
   flagOption,
   listOption,
@@ -20,7 +20,7 @@ import {
 import { parseDurationOrZero, parseLabel, parsePositiveDuration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
-export const newClusterOption = confirmationFlag(
+export const newClusterOption = formerConfirmationFlag(
   'confirm that the name now belongs to a different cluster, such as one that was rebuilt from scratch',
 );
 

@@ -6,7 +6,14 @@ import {
   routineDeletionOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmationFlag, flagOption, listOption, valueOption, withFormerName } from '../options/option.ts';
+import {
+  confirmationFlag,
+  flagOption,
+  formerConfirmationFlag,
+  listOption,
+  valueOption,
+  withFormerName,
+} from '../options/option.ts';
 import {
   futureTime,
   parseDurationOrZero,
@@ -83,11 +90,8 @@ export const forgetOptions = {
   prune: flagOption('run `prune` afterwards'),
   ...keepChangeLogOption,
   undo: flagOption('unmark the given snapshots, if `prune` has not deleted them yet'),
-  accept: flagOption(
+  accept: formerConfirmationFlag(
     'confirm a loss of keys or a new cluster, which releases the restore points from before it',
-    {
-      commandLineOnly: true,
-    },
   ),
   ...sharedOptions,
 } as const;

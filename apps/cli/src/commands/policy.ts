@@ -71,6 +71,7 @@ what it keeps.`,
 
 export const policyAgree = defineCommand({
   name: 'policy agree',
+  replacedBy: 'confirm',
   about: "agree to what other keys have done against the owner's policy",
   details: `The snapshots that they have forgotten are released for deletion, and those that they have added stay. The restore
 points that an incident holds are released too. The policy does not change. Shows a plan and asks first. Needs the owner key.`,

@@ -6,7 +6,7 @@ import {
   routineDeletionOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmationFlag, valueOption } from '../options/option.ts';
+import { formerConfirmationFlag, valueOption } from '../options/option.ts';
 import { parseDeletionId } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { limitOptions } from '../options/policy-options.ts';
@@ -21,14 +21,14 @@ export const statusOptions = {
   retryTimeout,
   ...clusterOption,
   ...limitOptions,
-  acknowledge: confirmationFlag(
+  acknowledge: formerConfirmationFlag(
     'close the open mass deletions, and the alert for a follower that was stopped on purpose',
   ),
   acknowledgeDeletion: valueOption(
     'ID',
     'close only the mass deletion whose message gives this id',
     parseDeletionId,
-    { commandLineOnly: true },
+    { commandLineOnly: true, hidden: true },
   ),
   ...routineDeletionOptions,
   textfile: valueOption(

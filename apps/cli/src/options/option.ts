@@ -143,6 +143,11 @@ export function confirmationFlag(description: string): Option<boolean | undefine
   return flagOption(description, { commandLineOnly: true });
 }
 
+/** A released flag that the command `confirm` has replaced. It keeps working. */
+export function formerConfirmationFlag(description: string): Option<boolean | undefined> {
+  return flagOption(description, { commandLineOnly: true, hidden: true });
+}
+
 export function asRequired<T>(option: Option<T>): Option<Exclude<T, undefined>> {
   return { ...option, required: true } as Option<Exclude<T, undefined>>;
 }

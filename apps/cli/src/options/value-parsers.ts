@@ -98,8 +98,12 @@ export function parseScope(text: string): string {
   return text;
 }
 
+export function isMassDeletionId(text: string): boolean {
+  return /^deletion\/[\dT:-]{16}\/\d+\/\d+#\d+(?:#most)?$/.test(text);
+}
+
 export function parseDeletionId(text: string): string {
-  if (!/^deletion\/[\dT:-]{16}\/\d+\/\d+#\d+(?:#most)?$/.test(text))
+  if (!isMassDeletionId(text))
     throw new Error('is not the id of a mass deletion, as its message prints it');
   return text;
 }

@@ -16,6 +16,7 @@ export async function requireUserConfirmation(
   { options, report, ask }: ConfirmationContext,
   text: string,
   code:
+    | 'confirm.not-agreed'
     | 'policy.not-agreed'
     | 'recover.not-agreed'
     | 'revert.not-agreed'

@@ -14,6 +14,6 @@ export async function announceRemoval(context: HostContext, config: TrialRequest
   const { ok } = await runTrial(context, { config, words: ['run-unit', 'leave'], stateFolders });
   if (ok) return;
   context.report.warn(
-    'this host could not report its removal to the store or a channel. Close any of its alerts that are still open. The other hosts may still count it as installed. If they report that it has left the cluster, run `etcd-kloset status --acknowledge` on one of them',
+    'this host could not report its removal to the store or a channel. Close any of its alerts that are still open. The other hosts may still count it as installed. If they report that it has left the cluster, run `etcd-kloset confirm` on one of them',
   );
 }

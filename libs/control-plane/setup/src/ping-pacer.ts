@@ -27,8 +27,8 @@ export function createPingPacer(
   return (step) =>
     runAfter((pingTimes.at(-PINGS_PER_WINDOW) ?? 0) + WINDOW_MS - Date.now(), step).catch(
       (error: unknown) => {
-        // An earlier run may have used up the limit. The status reaches this machine only in the host's output.
-        if (!hasHeartbeat || !isKlosetError(error) || !error.message.includes('answered 429')) throw error;
+        // An earlier run may have used up the limit. The HTTP status reaches this machine only in the host's output.
+        if (!hasHeartbeat || !isKlosetError(error) || !/\b429\b/.test(error.message)) throw error;
         return runAfter(WINDOW_MS, step);
       },
     );

@@ -88,7 +88,7 @@ export async function findDataLoss(
       `and had started again without that data by ${firstBackupAfterLoss.time}`,
     advice:
       `To recover the last write before the loss, run \`${recoverCommand}\` with your other options. The same snapshot and --time now also work ` +
-      `with the other commands. If ${name} was rebuilt on purpose, confirm that with \`etcd-kloset backup --new-cluster\`.`,
+      `with the other commands. If ${name} was rebuilt on purpose, run \`etcd-kloset confirm\`, and take a backup.`,
   };
 }
 

@@ -113,7 +113,7 @@ export async function requireUnambiguousLatest({
       : `${summary.cluster} may refer to two clusters, or etcd may have lost its data: the latest snapshot is ${describeSnapshotOrigin(summary)}, and it does not continue ${otherSnapshotDescription}`;
   throw new KlosetStoreError('snapshot.ambiguous', message, {
     advice:
-      `Name the snapshot that you mean: ${suggestedSnapshotIds.join(' or ')}. If ${summary.cluster} was rebuilt, confirm that with \`etcd-kloset backup --new-cluster\`; ` +
+      `Name the snapshot that you mean: ${suggestedSnapshotIds.join(' or ')}. If ${summary.cluster} was rebuilt, run \`etcd-kloset confirm\`, and take a backup; ` +
       'if another cluster was backed up by mistake, give that one a name of its own.',
     context: { snapshot: id, insteadOf: lastUnambiguousId },
   });

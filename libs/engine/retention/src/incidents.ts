@@ -11,6 +11,7 @@ import {
   findKeyLosses,
   isRolledBackTo,
   type KeyLoss,
+  type KeyRole,
   parseIdTime,
   type RoutineDeletions,
   type SnapshotSummary,
@@ -54,8 +55,7 @@ export function findIncidents(history: History, decisions: Decisions, routine: R
           )
         );
       };
-      const releasingRoles = needsOwner(time) ? ['owner'] : ['owner', 'keeper'];
-      if (isConfirmed(confirmations.filter(({ signer }) => releasingRoles.includes(signer)))) return [];
+      if (isConfirmed(confirmations.filter(({ signer }) => mayRelease(signer, needsOwner(time))))) return [];
       return [
         {
           ...suspicion,
@@ -65,6 +65,21 @@ export function findIncidents(history: History, decisions: Decisions, routine: R
       ];
     })
     .sort((a, b) => +a.time - +b.time);
+}
+
+function mayRelease(role: KeyRole, needsOwner: boolean): boolean {
+  return role === 'owner' || (role === 'keeper' && !needsOwner);
+}
+
+/** `close` ends the incident and releases what it holds. `silence` ends only its alarms. */
+export type ConfirmationEffect = 'close' | 'silence' | 'none';
+
+export function getConfirmationEffect(
+  role: KeyRole,
+  { isViolation, isSilenced, needsOwner }: Incident,
+): ConfirmationEffect {
+  if (mayRelease(role, needsOwner || isViolation)) return 'close';
+  return isViolation || isSilenced ? 'none' : 'silence';
 }
 
 /** A data loss ends without a confirmation once the cluster has its data again. */

@@ -9,6 +9,7 @@ export {
   reviveNeededSnapshots,
 } from './forget.ts';
 export { type Incident, type Hold } from './incident.ts';
+export { type ConfirmationEffect, getConfirmationEffect } from './incidents.ts';
 export { extendLocks, summarizeObjectLocks } from './locks.ts';
 export {
   findUncopiedPins,

@@ -1,3 +1,4 @@
+import { type ErrorContext } from '@etcd-kloset/errors';
 import {
   type DecidePrune,
   formatPolicyDuration,
@@ -46,8 +47,8 @@ export function prune(
     const effective = resolveClusterPolicy(cluster, stored, options.overrides);
     const policy = options.skipsPolicyGrace === true ? effective.promised : effective.findUndeletable(now);
     const failures: KlosetStoreError[] = [];
-    const fail = (message: string, advice: string | undefined): void =>
-      void failures.push(new KlosetStoreError('prune.not-deleted', message, { advice }));
+    const fail = (message: string, advice: string | undefined, context?: ErrorContext): void =>
+      void failures.push(new KlosetStoreError('prune.not-deleted', message, { advice, context }));
     let isChangeLogKnown = true;
     try {
       if (hasChangeLog)
@@ -67,6 +68,7 @@ export function prune(
       fail(
         `the earlier restore points are held until the owner has settled a violation of the policy. ${violations[0]!.message.slice(0, -1)}`,
         VIOLATION_ADVICE,
+        { isViolation: true },
       );
     if (effective.isWindowRefused) {
       fail(

@@ -25,7 +25,7 @@ export const KEY_NAMES: Readonly<Record<KeyRole, string>> = {
 };
 
 export const VIOLATION_ADVICE =
-  'With the owner key, run `etcd-kloset policy reverse` to undo it, or `etcd-kloset policy agree` if it was intended.';
+  'With the owner key, run `etcd-kloset policy reverse` to undo it, or `etcd-kloset confirm` if it was intended.';
 
 const MAX_ACTOR_LENGTH = 100;
 

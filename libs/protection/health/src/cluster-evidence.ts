@@ -5,7 +5,6 @@ import {
   type EffectivePolicy,
   type PolicyOverrides,
 } from '@etcd-kloset/kloset';
-import { VIOLATION_ADVICE } from '@etcd-kloset/retention';
 import { DAY_MS } from '@etcd-kloset/timing';
 import {
   type ClusterEvidence,
@@ -28,6 +27,9 @@ const MIN_TASK_OVERDUE_MS = 3 * DAY_MS;
 
 const NEWER_KEY_NEEDED =
   'The keys of the store were rotated, and the newest backups cannot be assessed with the old key.';
+
+/** Release 0.5 marked the failure of a prune during a violation only by its advice, which contains this text. */
+const VIOLATION_MARK_OF_0_5 = 'policy agree` if it was intended.';
 
 const TASK_NAMES: Partial<Record<RecordedTask, string>> = { locks: 'lock extension' };
 
@@ -107,7 +109,7 @@ export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): Mainte
     const time = isReportNewer ? reportedAt : result?.time.toISOString();
     // Incidents are derived from the history, because one may have been confirmed since the task last ran.
     const { code = '', advice } = result?.body.failure ?? {};
-    const isSettled = code.startsWith('retention.') || advice === VIOLATION_ADVICE;
+    const isSettled = code.startsWith('retention.') || advice?.includes(VIOLATION_MARK_OF_0_5) === true;
     const failure = isReportNewer || isSettled ? undefined : result?.body.failure;
     if (time === undefined) continue;
     const ageMs = +now - Date.parse(time);

@@ -218,7 +218,7 @@ describe('a heartbeat', () => {
     expect(await pingAt(0, deletion)).toEqual([]);
     answers.clear();
     expect(await pingAt(3600, deletion)).toEqual([DOWN]);
-    expect(received[0]!.body).toMatch(/etcd-kloset revert deletion\/7 .*--acknowledge-deletion/s);
+    expect(received[0]!.body).toMatch(/etcd-kloset revert deletion\/7 .*etcd-kloset confirm deletion\/7 /s);
     expect(await pingAt(3900, deletion)).toEqual([DOWN]);
     expect(await pingAt(4200, deletion)).toEqual([UP]);
     expect(received[0]!.body).toContain('Still open in a: The cause.');

@@ -25,10 +25,11 @@ type Warn = (sentence: string) => void;
 export type TaskFailure = NonNullable<TaskResult['failure']>;
 
 export function toTaskFailure(error: unknown): TaskFailure {
-  const { code = 'internal', advice } = isKlosetError(error) ? error : {};
+  const { code = 'internal', advice, context } = isKlosetError(error) ? error : {};
   const description = describeError(error);
   return {
-    code,
+    // Monitoring derives a violation from the history, and ignores the stored failures whose code begins with `retention.`.
+    code: context?.['isViolation'] === true ? 'retention.violation' : code,
     message: advice === undefined ? description : description.slice(0, -advice.length - 1),
     advice,
   };

@@ -27,6 +27,7 @@ export interface CommandArguments {
   log: readonly [string];
   'restore-points': readonly [string?];
   status: readonly [];
+  confirm: readonly [...string[]];
   audit: readonly [];
   check: readonly [];
   repair: readonly [];
@@ -36,7 +37,6 @@ export interface CommandArguments {
   pin: readonly [string];
   'policy show': readonly [];
   'policy set': readonly [];
-  'policy agree': readonly [];
   'policy reverse': readonly [];
   'keys generate': readonly [];
   'keys list': readonly [];
@@ -69,7 +69,7 @@ export interface CommandOptions {
     & Values<'copyKeysFrom' | 'store' | 'retryTimeout' | 'asOf'>
     & Lists<'recipient' | 'passphraseFile' | 'generateIdentity'>;
   'backup':
-    & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'verifyChangeLog' | 'requireProof' | 'newCluster' | 'scheduled' | 'cache' | 'json' | 'quiet'>
+    & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'verifyChangeLog' | 'requireProof' | 'scheduled' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'attachPreset' | 'attachRoot' | 'proof' | 'fullEvery' | 'keepFor' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'follow':
@@ -77,7 +77,7 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'interval' | 'hashInterval' | 'attachPreset' | 'attachRoot' | 'proof' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'import':
-    & Flags<'skipHashCheck' | 'newCluster' | 'cache' | 'json' | 'quiet'>
+    & Flags<'skipHashCheck' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'time' | 'attachPreset' | 'attachRoot' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'revert':
@@ -137,9 +137,13 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'at' | 'revision' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'status':
-    & Flags<'acknowledge' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill' | 'acknowledgeDeletion' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Flags<'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
+  'confirm':
+    & Flags<'yes' | 'dryRun' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
   'audit':
     & Flags<'csv' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'from' | 'to' | 'cacheDir' | 'keyCommand' | 'storeId'>
@@ -157,7 +161,7 @@ export interface CommandOptions {
     & Values<'from' | 'to' | 'retryTimeout' | 'cluster' | 'asOf' | 'latest' | 'since' | 'until' | 'keyCommand' | 'storeId' | 'toStoreId' | 'thaw' | 'thawDays' | 'thawPrices' | 'spoolDir' | 'cacheDir'>
     & Lists<'keyFile' | 'passphraseFile' | 'toKeyFile' | 'toPassphraseFile'>;
   'forget':
-    & Flags<'dryRun' | 'prune' | 'undo' | 'accept' | 'cache' | 'json' | 'quiet'>
+    & Flags<'dryRun' | 'prune' | 'undo' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'backupInterval' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'prune':
@@ -176,10 +180,6 @@ export interface CommandOptions {
     & Flags<'cache' | 'json' | 'quiet' | 'yes' | 'reset' | 'replica' | 'delegate'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'maxAge' | 'backupInterval' | 'keepChangeLog' | 'maxKeepFor' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill'>
     & Lists<'keyFile' | 'passphraseFile' | 'ignoreNamespace' | 'ignorePrefix'>;
-  'policy agree':
-    & Flags<'cache' | 'json' | 'quiet' | 'yes'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
   'policy reverse':
     & Flags<'cache' | 'json' | 'quiet' | 'yes'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>

@@ -121,7 +121,7 @@ describe('a name that is used for another cluster', () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     const other = await backUp('b', rows('staging', 10, 150));
     expect(other.lastUnambiguousId).toBe(prod.id);
-    expect(other.warnings.join()).toContain('--new-cluster');
+    expect(other.warnings.join()).toContain('etcd-kloset confirm');
     await expect(latest()).rejects.toMatchObject({
       code: 'snapshot.ambiguous',
       message: expect.stringMatching(`${other.id}.*${prod.id}`) as string,

@@ -25,7 +25,7 @@ import { hasNoUserData } from './row-overlap.ts';
  * A cluster name in the store can end up referring to a different etcd cluster: a user mistyped the name, a clone runs the
  * original's backup timer, or the cluster was rebuilt from scratch. These cases cannot be told apart, so no backup is
  * refused. Instead, the snapshot records the last unambiguous snapshot in `lastUnambiguousId`. That continues until a user
- * resolves it with --new-cluster, or the first cluster's data is backed up again.
+ * confirms the new cluster, or the first cluster's data is backed up again.
  */
 
 /** How many earlier snapshots are searched for one whose rows can be read. */
@@ -300,13 +300,13 @@ export async function warnAboutAmbiguousName(
     });
     warn?.(
       `etcd lost its data: ${name} no longer has the keys of snapshot ${earlierBackup.id}. To recover the last write before the loss, run ` +
-        `\`${suggestedRecoverCommand}\` with your other options. If ${name} was rebuilt on purpose, run one backup with --new-cluster`,
+        `\`${suggestedRecoverCommand}\` with your other options. If ${name} was rebuilt on purpose, run \`etcd-kloset confirm\`, and take another backup`,
     );
     return;
   }
   const dataLossClause = earlierBackup === undefined ? ', or etcd may have lost its data' : '';
   warn?.(
     `the name ${name} may refer to two clusters${dataLossClause}: this snapshot does not continue snapshot ${unambiguousId}. Both are kept, and \`restore latest\` asks which one you mean. ` +
-      `If this cluster is not ${name}, give it its own name. If ${name} was rebuilt, run one backup with --new-cluster`,
+      `If this cluster is not ${name}, give it its own name. If ${name} was rebuilt, run \`etcd-kloset confirm\`, and take another backup`,
   );
 }

@@ -28,7 +28,7 @@ export function formatDeletionCommands(
           `  ${suggestCommand('write-back', ['latest', prefix, ...otherPrefixes], { prefix: prefix === '' || undefined, ...source })}`,
         ]),
     'To confirm that it was intended:',
-    `  ${suggestCommand('status', [], { acknowledgeDeletion: acknowledgement, store, cluster })}`,
+    `  ${suggestCommand('confirm', [acknowledgement!], { store, cluster })}`,
     `Give the owner key with ETCD_KLOSET_KEY_FILE or --key-file${prefix === undefined ? '' : ', and connect to etcd as for a backup'}. ` +
       'A host that was set up for backups uses its own settings if you omit --store.',
   ].join('\n');

@@ -12,8 +12,8 @@ export function* findHoldProblems(holds: NonNullable<MaintenanceEvidence['holds'
         subject: id,
         cause,
         remedy: needsOwner
-          ? 'The incident was confirmed without the owner key. To release the space, run `etcd-kloset policy agree` with that key.'
-          : 'The incident was confirmed without a maintenance key. To release the space, accept the snapshots.',
+          ? 'The incident was confirmed without the owner key. To release the space, run `etcd-kloset confirm` with that key.'
+          : 'The incident was confirmed without a maintenance key. To release the space, confirm it again with such a key.',
         action: needsOwner ? undefined : 'accept-retention',
       };
     else if (kind !== 'new-cluster')
@@ -21,7 +21,7 @@ export function* findHoldProblems(holds: NonNullable<MaintenanceEvidence['holds'
         code: 'retention.stopped',
         subject: id === firstOpenId ? undefined : id,
         cause,
-        remedy: 'Review the snapshots. If they are legitimate, accept them.',
+        remedy: 'Review the snapshots. If they are legitimate, confirm the incident.',
         action: 'accept-retention',
         acknowledgement: id,
       };

@@ -110,7 +110,7 @@ function buildMemberFinding({
 }: NonNullable<Readiness['members']>[number]): Finding {
   const place = { subject: host, since };
   const acknowledgement = `${fault}/${memberId}`;
-  const acknowledge = suggestCommand('status', [], { acknowledge: true });
+  const acknowledge = suggestCommand('confirm', [acknowledgement]);
   switch (fault) {
     case 'down':
       return {

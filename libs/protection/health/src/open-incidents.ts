@@ -1,0 +1,41 @@
+/* Lists what an operator can confirm: the incidents that hold restore points, and the alarms that hold none. */
+import { type Cluster } from '@etcd-kloset/kloset';
+import { type ConfirmationEffect, getConfirmationEffect, reviewHistory } from '@etcd-kloset/retention';
+import { readStoreStatus } from './cluster-state.ts';
+import { asSentence } from './problems/problem.ts';
+import { type ReadOptions } from './stored-evidence.ts';
+
+export interface OpenIncident {
+  readonly id: string;
+  readonly message: string;
+  /** What a confirmation by the cluster's key does. */
+  readonly effect: ConfirmationEffect;
+  readonly isViolation?: boolean;
+  readonly needsOwner?: boolean;
+}
+
+/** @throws StorageError */
+export async function readOpenIncidents(
+  cluster: Cluster,
+  name: string,
+  options: ReadOptions,
+): Promise<{ readonly incidents: readonly OpenIncident[]; readonly confirmedIds: readonly string[] }> {
+  const { problemList } = await readStoreStatus(cluster.store, cluster.ring, { ...options, cluster: name });
+  const { incidents, confirmations } = await reviewHistory(cluster);
+  const alarms = [...problemList.problems, ...problemList.pending].flatMap(({ acknowledgement: id, cause }): OpenIncident | [] =>
+    id === undefined || incidents.some((each) => each.id === id) ? [] : { id, message: cause, effect: 'close' },
+  );
+  return {
+    incidents: [
+      ...alarms,
+      ...incidents.map((incident) => ({
+        id: incident.id,
+        message: asSentence(incident.message),
+        effect: getConfirmationEffect(cluster.ring.role, incident),
+        isViolation: incident.isViolation,
+        needsOwner: incident.needsOwner || incident.isViolation,
+      })),
+    ],
+    confirmedIds: confirmations.flatMap((each) => each.incidents),
+  };
+}
