@@ -35,15 +35,3 @@ export function suggestRecoverForSameHosts(
   const { ssh, apiServers, sshProgram, hostRoot } = repeatedOptions;
   return suggestCommand('recover', [], { ssh, apiServers, ...options, sshProgram, hostRoot });
 }
-
-/** A recovery ends the hold after a data loss, unless it has restored fewer than half of the keys. */
-export function describeHowToResumeRetention({ repeatedOptions }: Session, cluster: string): string {
-  const { store, storeId, keyFile, passphraseFile } = repeatedOptions;
-  const storeAccessOptions = { store, storeId, cluster, keyFile, passphraseFile };
-  const forgetAcceptCommand = suggestCommand('forget', [], {
-    keepLast: -1,
-    accept: true,
-    ...storeAccessOptions,
-  });
-  return `If etcd was backed up without its data, \`status\` may still report held restore points. When you have checked the recovered data, release them: ${forgetAcceptCommand}`;
-}

@@ -18,7 +18,6 @@ import { formatMemberName } from '../host/members.ts';
 import { estimateRestoredDatabaseBytes } from '../host/preconditions.ts';
 import { createRecoveryPlan, type PlanChoices, type RecoveryPlan, serializePlan } from '../recovery-plan.ts';
 import { runOnAll } from '../run-on-all.ts';
-import { isAfterIntrusion } from './after-intrusion.ts';
 import { type AttachedFiles } from './attached-files.ts';
 import {
   chooseNewMembers,
@@ -37,11 +36,7 @@ import {
   listMemberAlarmAndAuthWarnings,
   type RecoverySource,
 } from './choose-source.ts';
-import {
-  describeHowToResumeRetention,
-  suggestRecoveryFromMember,
-  suggestRecoverCommandForPoint,
-} from './commands.ts';
+import { suggestRecoveryFromMember, suggestRecoverCommandForPoint } from './commands.ts';
 import { findLastBackup, reportDiagnosis, requireConsentToNeedlessRecovery } from './diagnose-hosts.ts';
 import { isKubernetesHost, type Hosts, requireConsentToExcludeHosts } from './hosts.ts';
 import { chooseHostWithNewestData, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
@@ -164,12 +159,7 @@ export async function planRecovery(
       storeWords: isLocal ? listStoreCliArguments(session) : [],
     }),
     ...(recoveryPlan && { plan: serializePlan(recoveryPlan) }),
-    nextSteps: [
-      ...(versionFindings?.next ?? []),
-      ...(isDataLost && !isAfterIntrusion(recoveryPlanChoices, diagnosis)
-        ? [describeHowToResumeRetention(session, recoveryPlanChoices.cluster)]
-        : []),
-    ],
+    nextSteps: versionFindings?.next ?? [],
   });
   if (!isLocal) await requireAllHostsOrConsent(session, participants, oldMembers, members, unreachable);
 
