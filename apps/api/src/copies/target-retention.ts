@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { findForgottenSnapshots, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { type RetentionRules, DEFAULT_POLICY } from '@etcd-kloset/kloset';
-import { type Configuration, selectRetentionRules } from '@etcd-kloset/platform';
+import { type RetentionValues } from '@etcd-kloset/kloset';
+import { type Configuration, resolveTargetPolicy } from '@etcd-kloset/platform';
 import { listDueCopies } from '@etcd-kloset/retention';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
@@ -16,7 +16,8 @@ export type IsCopyDue = (
 
 interface DueCopies {
   readonly targetIds: readonly string[] | undefined;
-  readonly rules: RetentionRules | undefined;
+  readonly policy: RetentionValues;
+  readonly isHeld: boolean;
   readonly ids: ReadonlySet<string>;
 }
 
@@ -33,21 +34,25 @@ export function createDueCopyCheck(
     if (target?.forgottenIds.includes(snapshot) === true) return false;
     if (source === undefined || snapshot === source.latest?.id) return true;
     const definition = clusterAccess.listLastKnown().find(({ name }) => name === source.cluster);
-    const rules = selectRetentionRules(config, to, definition);
+    const { stored } = readings.get({ name: source.cluster, store: from }).reading ?? {};
+    const policy = resolveTargetPolicy(config, to, definition, stored ?? {});
+    const { holds = [], policyViolations = [] } = stored?.operations ?? {};
+    const isHeld = holds.length + policyViolations.length > 0;
     let due = cache.get(source.ids)?.get(to);
-    if (due === undefined || due.targetIds !== target?.ids || !isDeepStrictEqual(due.rules, rules)) {
-      const { changeLog, policy } = readings.get({ name: source.cluster, store: from }).reading?.stored ?? {};
+    if (
+      due === undefined ||
+      due.targetIds !== target?.ids ||
+      due.isHeld !== isHeld ||
+      !isDeepStrictEqual(due.policy, policy)
+    ) {
       const ids = listDueCopies(
         source.ids,
         target?.ids ?? [],
-        rules,
+        policy,
         (id) => source.newest.get(id) ?? target?.newest.get(id),
-        {
-          pinnedIds: source.pinnedIds,
-          recoveryWindowMs: changeLog && (policy ?? DEFAULT_POLICY).recoveryWindowMs,
-        },
+        { pinnedIds: source.pinnedIds, hasChangeLog: stored?.changeLog !== undefined, isHeld },
       );
-      due = { targetIds: target?.ids, rules, ids };
+      due = { targetIds: target?.ids, policy, isHeld, ids };
       cache.set(source.ids, new Map(cache.get(source.ids)).set(to, due));
     }
     return due.ids.has(snapshot);

@@ -2,7 +2,7 @@ import { newApiKey } from '@etcd-kloset/platform/api-key';
 import { type apiKeyOptions } from '../commands/api-key.ts';
 import { type Action } from '../commands/command.ts';
 import { UsageError } from '../usage-error.ts';
-import { collectLabels } from './backup-result.ts';
+import { collectLabels } from '../backup/backup-result.ts';
 
 export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report }) => {
   const { name, secretsFolder, keyPrefix: allowedKeyPrefixes, showSecrets } = options;

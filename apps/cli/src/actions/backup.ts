@@ -1,23 +1,15 @@
-import { type EtcdConnection, EtcdError } from '@etcd-kloset/etcd';
+import { EtcdError } from '@etcd-kloset/etcd';
 import { DISTRIBUTIONS } from '@etcd-kloset/hosts/distributions';
-import { type SnapshotSummary, DEFAULT_KEEP_FOR_MS } from '@etcd-kloset/kloset';
-import { backupCluster, type BackupOptions, requireProof } from '@etcd-kloset/backup';
+import { DEFAULT_KEEP_FOR_MS } from '@etcd-kloset/kloset';
+import { requireProof } from '@etcd-kloset/backup';
 import { type ChangeLogGap } from '@etcd-kloset/change-log';
 import { type backupOptions } from '../commands/backup.ts';
 import { type Action, type Invocation } from '../commands/command.ts';
-import { type followOptions } from '../commands/follow.ts';
 import { delayOptimizingCompiler } from '../gc-tuning.ts';
-import { requireClusterName } from '../store/cluster-name.ts';
 import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
-import { withStorePromiseForBackup } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
-import {
-  collectLabels,
-  reportBackupResult,
-  requirePresetForAttachRoot,
-  createStageTimer,
-  type StageClock,
-} from './backup-result.ts';
+import { reportBackupResult, createStageTimer } from '../backup/backup-result.ts';
+import { takeSnapshot } from '../backup/take-snapshot.ts';
 import { isHostOfSetup } from '@etcd-kloset/hosts';
 
 export const backup: Action<typeof backupOptions> = async (invocation) => {
@@ -64,44 +56,4 @@ async function findSqliteDatastoreError(
   const { detection } = DISTRIBUTIONS[attachPreset];
   if (detection.runsAs !== 'embedded') return undefined;
   return detection.findDatastoreProblem({ root: attachRoot }).catch(() => undefined);
-}
-
-type BackupInvocation = Invocation<
-  Omit<typeof followOptions, 'interval' | 'hashInterval' | 'json' | 'quiet'>
->;
-
-/** Takes one snapshot. Both `backup` and `follow` use this. */
-export async function takeSnapshot(
-  invocation: Pick<BackupInvocation, 'options' | 'sourceOf' | 'environment' | 'report' | 'signal'>,
-  connection: EtcdConnection,
-  { stageDone: recordStageDuration }: StageClock,
-  extraOptions: Pick<
-    BackupOptions,
-    'isNewCluster' | 'fullEveryMs' | 'verifyChangeLog' | 'onGap' | 'keepForMs'
-  > = {},
-): Promise<SnapshotSummary> {
-  const { options, report, signal } = invocation;
-  const labels = collectLabels(options.label);
-  requirePresetForAttachRoot(options);
-  return withStorePromiseForBackup(invocation, async (store, ring) =>
-    backupCluster({
-      store,
-      ring,
-      cluster: await requireClusterName(options.cluster, ring, store),
-      connection,
-      proof: options.proof,
-      labels,
-      ...extraOptions,
-      attach: options.attach,
-      attachPreset: options.attachPreset,
-      attachRoot: options.attachRoot,
-      spoolFolder: options.spoolDir,
-      stallTimeoutMs: options.stallTimeout,
-      signal,
-      progress: report.progress,
-      note: report.note,
-      stageDone: recordStageDuration,
-      warn: report.warn,
-    }),
-  );
 }

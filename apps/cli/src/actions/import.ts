@@ -14,7 +14,7 @@ import {
   requirePresetForAttachRoot,
   createStageTimer,
   printEncryptionKeyNotes,
-} from './backup-result.ts';
+} from '../backup/backup-result.ts';
 import { toSnapshotDocument } from '../output/snapshot-json.ts';
 import { formatSnapshotTitle, formatBackupOrImportResult } from '../output/snapshot-text.ts';
 

@@ -26,8 +26,8 @@ import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
 import { toStatusPolicy } from '../store/status-policy.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
-import { createStageTimer, reportBackupResult } from './backup-result.ts';
-import { takeSnapshot } from './backup.ts';
+import { createStageTimer, reportBackupResult } from '../backup/backup-result.ts';
+import { takeSnapshot } from '../backup/take-snapshot.ts';
 import { readRetentionVariables, toPolicyOverrides } from '../store/policy-overrides.ts';
 
 type UnitInvocation = Invocation<typeof runUnitOptions>;
@@ -101,8 +101,8 @@ export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
       return summary;
     },
     async follow(stopSignal) {
-      const { follow } = await import('./follow.ts');
-      return follow(
+      const { followUntilStopped } = await import('../backup/follow.ts');
+      return followUntilStopped(
         { ...(await withOptionsOf(invocation, followOptions)), signal: stopSignal },
         MAX_HEARTBEAT_MS,
       );
@@ -164,7 +164,14 @@ async function withOptionsOf<O extends Options>(
 }
 
 async function replicate(invocation: UnitInvocation, cluster: string | undefined): Promise<boolean> {
-  const { copy } = await import('./copy.ts');
+  const { copyStores } = await import('../copy/copy-stores.ts');
+  const { formatCopyResult, isCopyComplete } = await import('../copy/copy-outcome.ts');
   const copyInvocation = await withOptionsOf(invocation, copyOptions);
-  return (await copy({ ...copyInvocation, options: { ...copyInvocation.options, cluster } })) === 0;
+  const { outcome, to } = await copyStores({
+    ...copyInvocation,
+    options: { ...copyInvocation.options, cluster },
+  });
+  if (typeof outcome === 'number') return outcome === 0;
+  invocation.report.answer({}, () => formatCopyResult(outcome, to));
+  return isCopyComplete(outcome);
 }

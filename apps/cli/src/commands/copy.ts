@@ -77,7 +77,7 @@ storage (see \`restore\`).`,
   arguments: [
     {
       name: '[SNAPSHOT...]',
-      about: '`latest`, snapshot ids or id prefixes (default: all)',
+      about: '`latest`, snapshot ids or id prefixes (default: all that retention keeps)',
       completes: 'nothing',
     },
   ],

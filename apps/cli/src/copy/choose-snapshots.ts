@@ -13,6 +13,8 @@ import { UsageError } from '../usage-error.ts';
 export interface ClusterSnapshots {
   readonly cluster: string;
   readonly snapshots: readonly string[];
+  /** See `ChangeLogCopyOptions`. */
+  readonly recoveryWindowMs?: number | undefined;
 }
 
 /** The snapshots to copy. The selection uses only ids, so it needs no key. */

@@ -1,4 +1,6 @@
 import { toErrorDocument } from '../output/failure.ts';
+import { formatBytes, formatCountWithNoun } from '../output/format.ts';
+import { formatTable } from '../output/table.ts';
 
 /** The result for one snapshot. `missing` means that it would be copied without `--dry-run`. */
 export interface SnapshotOutcome {
@@ -62,4 +64,67 @@ export function toOutcomeDocument(
     bytes: bytes ?? null,
     keyFiles,
   };
+}
+
+export function isCopyComplete({
+  snapshots,
+  followedIgnored = 0,
+  changeLogIncomplete,
+}: CopyOutcome): boolean {
+  return snapshots.every(({ state }) => state !== 'failed') && followedIgnored === 0 && !changeLogIncomplete;
+}
+
+export function formatCopyResult(outcome: CopyOutcome, to: string): string {
+  const {
+    snapshots,
+    followed: changeLogObjectCount,
+    changeLogIncomplete,
+    objects: objectCount,
+    bytes,
+    keys: keyMode,
+  } = outcome;
+  const filterByState = (requiredState: SnapshotOutcome['state']) =>
+    snapshots.filter(({ state }) => state === requiredState);
+  const sizeSuffix =
+    objectCount === undefined || bytes === undefined
+      ? ''
+      : `: ${formatCountWithNoun(objectCount, 'object')}, ${formatBytes(bytes)}`;
+  const sizeOrReencryptionSuffix = keyMode === 'same' ? sizeSuffix : ', re-encrypted';
+  const [snapshotsToCopy, presentCount, copiedCount, failedCount] = [
+    filterByState('missing'),
+    filterByState('present').length,
+    filterByState('copied').length,
+    filterByState('failed').length,
+  ];
+  return [
+    ...(snapshotsToCopy.length > 0
+      ? [
+          formatSnapshotTable(snapshotsToCopy),
+          `would copy ${formatCountWithNoun(snapshotsToCopy.length, 'snapshot')} to ${to}${sizeSuffix}`,
+        ]
+      : []),
+    ...(copiedCount > 0
+      ? [`copied ${formatCountWithNoun(copiedCount, 'snapshot')} to ${to}${sizeOrReencryptionSuffix}`]
+      : []),
+    ...(changeLogObjectCount > 0
+      ? [`change log: ${formatCountWithNoun(changeLogObjectCount, 'new object')}`]
+      : []),
+    ...(presentCount > 0
+      ? [`${formatCountWithNoun(presentCount, 'snapshot')} already in the destination`]
+      : []),
+    ...(snapshots.length === 0 ? ['no snapshot matches: nothing was copied'] : []),
+    ...(failedCount > 0
+      ? [`${formatCountWithNoun(failedCount, 'snapshot')} could NOT be copied: see above`]
+      : []),
+    ...(changeLogIncomplete
+      ? ['part of the change log could NOT be copied: see above, and run `etcd-kloset check` on the source']
+      : []),
+  ].join('\n');
+}
+
+function formatSnapshotTable(snapshots: CopyOutcome['snapshots']): string {
+  return formatTable(
+    [{ title: 'SNAPSHOT' }, { title: 'CLUSTER' }],
+    snapshots.map(({ snapshot, cluster, clusterName }) => [snapshot, clusterName ?? cluster]),
+  );
 }

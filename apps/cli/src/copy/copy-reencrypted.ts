@@ -53,7 +53,7 @@ export async function copyWithReencryption(
   const clusterIdsWithChangeLog = await listClustersWithChangeLog(from);
   let changeLogObjectCount = 0;
   let changeLogIncomplete = false;
-  for (const { cluster, snapshots } of chosenSnapshots) {
+  for (const { cluster, snapshots, recoveryWindowMs } of chosenSnapshots) {
     const sourceCluster = clusterById(from, rings.from, cluster);
     const { markers } = await listClusterObjects(sourceCluster, signal);
     for (const [index, id] of snapshots.entries()) {
@@ -110,7 +110,7 @@ export async function copyWithReencryption(
       sourceCluster,
       targetCluster,
       targetSnapshotIdsAfterCopy,
-      { dryRun, signal, warn: report.warn },
+      { recoveryWindowMs, dryRun, signal, warn: report.warn },
     );
     changeLogObjectCount += changeLogCopyResult.objects;
     changeLogIncomplete ||= changeLogCopyResult.isIncomplete === true;

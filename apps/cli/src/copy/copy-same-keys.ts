@@ -74,6 +74,7 @@ export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | Ex
     if (!dryRun && !(await copyJournal(from, to, cluster, { signal, warn: report.warn })))
       changeLogTotals.isIncomplete = true;
     const changeLogCopyResult = await copyChangeLog(from, to, targetSnapshotsAfterCopy, {
+      recoveryWindowMs: chosenSnapshots.find((each) => each.cluster === cluster)!.recoveryWindowMs,
       dryRun,
       signal,
       onCopied: reportCopiedObject,

@@ -25,6 +25,7 @@ import { type Job } from 'bullmq';
 import { replicateKeyFiles, type ReplicateKeysContext } from './replicate-keys.ts';
 
 export interface CopyContext extends ReplicateKeysContext {
+  readonly config: Configuration['stores'];
   readonly log: Pick<Logger, 'info' | 'warn' | 'debug'>;
   readonly metrics: Metrics;
   readonly queues: Pick<CopyQueues, 'enqueueReplication'>;
@@ -74,7 +75,12 @@ async function copySnapshotAndKeyFiles(
       source,
       target,
       { cluster: clusterId, snapshot },
-      { signal, progress: progressReporter.publishThrottled, warn: (sentence) => log.warn(sentence) },
+      {
+        recoveryWindowMs: context.config[to]?.maintenance.recoveryWindow,
+        signal,
+        progress: progressReporter.publishThrottled,
+        warn: (sentence) => log.warn(sentence),
+      },
     );
     await replicateKeyFiles(context, job.data, source, target, signal);
     return { outcome: 'copied', ...copyResult };

@@ -29,6 +29,8 @@ import { abortableStore, preferAbortReason } from '@etcd-kloset/snapshot-io';
 import { createCopyFilter, findChangeLogCopyStart } from './change-log-range.ts';
 
 export interface ChangeLogCopyOptions {
+  /** Segments that the target has pruned are copied again within this time. Default: that of the default policy. */
+  readonly recoveryWindowMs?: number | undefined;
   /** Only counts what would be copied. Default: false. */
   readonly dryRun?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -73,7 +75,7 @@ export async function copyChangeLog(
   from: Store,
   to: Store,
   { cluster, snapshots }: CopiedCluster,
-  { dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
+  { recoveryWindowMs, dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
 ): Promise<ChangeLogCopy> {
   const totals: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
   const objectsWithRevokedKey: ListedSegment[] = [];
@@ -123,7 +125,9 @@ export async function copyChangeLog(
     );
     if (neededObjects.length === 0) return totals;
     const targetSegments = await listSegmentObjects(targetCluster);
-    neededObjects = neededObjects.filter(await createCopyFilter(to.storage, snapshots, targetSegments));
+    neededObjects = neededObjects.filter(
+      await createCopyFilter(to.storage, snapshots, targetSegments, recoveryWindowMs),
+    );
     const idsInTarget = new Set(targetSegments.flatMap(({ id }) => [id, getSegmentId(id)]));
     const missingObjects = neededObjects.filter(({ id }) => !idsInTarget.has(id));
     if (missingObjects.length > 0) {

@@ -1,7 +1,7 @@
 import { renewRootCopyAndIdleFlags, type Store } from '@etcd-kloset/kloset';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/snapshot-io';
 import { requireRecordAndObjectsStored } from '@etcd-kloset/backup';
-import { copyChangeLog } from './copy-change-log.ts';
+import { copyChangeLog, type ChangeLogCopyOptions } from './copy-change-log.ts';
 import {
   copyClusterConfigObjects,
   copyRecord,
@@ -17,7 +17,7 @@ import {
 } from './required-objects.ts';
 import { copyJournal } from './copy-journal.ts';
 
-interface CopyOptions {
+interface CopyOptions extends Pick<ChangeLogCopyOptions, 'recoveryWindowMs'> {
   readonly signal?: AbortSignal | undefined;
   readonly progress?: ((progress: CopyProgress) => void) | undefined;
   /** Receives a sentence for each problem that did not prevent the copy. */
@@ -84,7 +84,7 @@ async function copyObjectsAndRecord(
   from: Store,
   to: Store,
   { cluster, snapshot }: SnapshotPlace,
-  { progress, warn, signal }: CopyOptions,
+  { recoveryWindowMs, progress, warn, signal }: CopyOptions,
 ): Promise<CopiedSnapshot> {
   const snapshotLocation = { cluster, snapshot };
   const record = await readEncryptedRecord(from, cluster, snapshot);
@@ -142,6 +142,11 @@ async function copyObjectsAndRecord(
   const alreadyPresentObjectCount = objectsExpectedInTarget.length + 1 - totals.objects;
   const clusterAndTargetSnapshotIds = { cluster, snapshots: [...listing.snapshots, snapshot] };
   await copyJournal(from, to, cluster, { signal, warn });
-  await copyChangeLog(from, to, clusterAndTargetSnapshotIds, { signal, warn, onCopied: reportCopiedBytes });
+  await copyChangeLog(from, to, clusterAndTargetSnapshotIds, {
+    recoveryWindowMs,
+    signal,
+    warn,
+    onCopied: reportCopiedBytes,
+  });
   return { ...totals, present: alreadyPresentObjectCount };
 }

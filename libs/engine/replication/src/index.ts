@@ -6,3 +6,4 @@ export { type CopyPlan, type FailedCopy, planCopy, rethrowUnlessSnapshotError } 
 export { reencryptChangeLog } from './reencrypt-change-log.ts';
 export { reencryptSnapshot } from './reencrypt-snapshot.ts';
 export { copyJournal, copyPolicyToOtherKeys } from './copy-journal.ts';
+export { readCopyNeeds } from './copy-needs.ts';

@@ -17,7 +17,6 @@ import {
   readSegmentChunk,
   parseIdTime,
   ignoreObjectError,
-  readPolicy,
 } from '@etcd-kloset/kloset';
 import { abortableCluster, preferAbortReason } from '@etcd-kloset/snapshot-io';
 import { createCopyFilter, findChangeLogCopyStart } from './change-log-range.ts';
@@ -43,7 +42,7 @@ export async function reencryptChangeLog(
   from: Cluster,
   to: Cluster,
   snapshots: readonly string[],
-  { dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
+  { recoveryWindowMs, dryRun = false, signal, onCopied, warn }: ChangeLogCopyOptions = {},
 ): Promise<ChangeLogCopy> {
   const totals: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
 
@@ -56,12 +55,7 @@ export async function reencryptChangeLog(
   };
   try {
     const targetSegments = await listSegments(targetCluster);
-    const isNeeded = await createCopyFilter(
-      to.store.storage,
-      snapshots,
-      targetSegments,
-      (await readPolicy(from)).policy?.recoveryWindowMs,
-    );
+    const isNeeded = await createCopyFilter(to.store.storage, snapshots, targetSegments, recoveryWindowMs);
     const segmentIdsInTarget = new Set(targetSegments.map(({ id }) => id));
     const segmentsWithCorruptRows: StoredSegment[] = [];
     const copySegment = async (segmentHeader: StoredSegment): Promise<void> => {

@@ -1,7 +1,33 @@
-import { DEFAULT_POLICY, type RetentionRules, type SnapshotSummary, parseIdTime } from '@etcd-kloset/kloset';
+import {
+  type SnapshotSummary,
+  parseIdTime,
+  type Cluster,
+  type ClusterListing,
+  type RetentionValues,
+} from '@etcd-kloset/kloset';
 import { decideNeeded } from './decide-needed.ts';
 import { type Decisions, toHistoryOfIds } from './history.ts';
 import { findChangeLogStartByIds } from './base-snapshots.ts';
+import { readClusterState, readNeeded, withChangeLog, withMassDeletions } from './read-history.ts';
+
+/** Applies a target's policy to the source's history, with its pins, holds and change log. @throws StorageError */
+export async function readSnapshotsNeededBy(
+  source: Cluster,
+  policy: RetentionValues,
+  now: Date,
+  options: { readonly listing: ClusterListing; readonly signal?: AbortSignal | undefined },
+): Promise<Record<'neededIds' | 'listedIds', ReadonlySet<string>>> {
+  const read = await withChangeLog(await readClusterState(source, options), options.signal);
+  const { snapshots } = await readNeeded(
+    await withMassDeletions(read, policy, now, options.signal),
+    policy,
+    now,
+  );
+  return {
+    neededIds: new Set(snapshots.keys()),
+    listedIds: new Set(read.history.snapshots.flatMap(({ id, state }) => (state === 'listed' ? id : []))),
+  };
+}
 
 const NO_DECISIONS: Decisions = {
   stored: {
@@ -24,32 +50,35 @@ const NO_DECISIONS: Decisions = {
 
 interface DueCopyOptions {
   readonly pinnedIds?: readonly string[];
-  /** Set if the cluster has a change log. Any snapshot in the window may be a base snapshot, so the target gets all of them. */
-  readonly recoveryWindowMs?: number | undefined;
+  /** With a change log, any snapshot in the window may be a base snapshot, so the target gets all of them. */
+  readonly hasChangeLog?: boolean;
+  /** Whether an incident holds restore points, which the target then needs too. */
+  readonly isHeld?: boolean;
   readonly now?: Date;
 }
 
 /**
- * The snapshots that a target lacks, and would need if each had arrived on time. Replication copies these, and the
- * source's retention waits for them.
+ * The listed snapshots that a target lacks, and would need if each had arrived on time. The services replicate these, and the
+ * source's retention waits for them. It makes no request, so it returns more than {@link readSnapshotsNeededBy} when in doubt.
  *
- * @param rules the target's retention rules, or undefined if it keeps everything
+ * @param policy that of the target
  * @param findSummary a snapshot for which it returns undefined counts as verified and scheduled
  */
 export function listDueCopies(
   sourceIds: readonly string[],
   targetIds: readonly string[],
-  rules: RetentionRules | undefined,
+  policy: RetentionValues,
   findSummary: (id: string) => SnapshotSummary | undefined,
-  { pinnedIds = [], recoveryWindowMs, now = new Date() }: DueCopyOptions = {},
+  { pinnedIds = [], hasChangeLog = false, isHeld = false, now = new Date() }: DueCopyOptions = {},
 ): Set<string> {
   const copiedIds = new Set(targetIds);
   const missingIds = sourceIds.filter((id) => !copiedIds.has(id));
-  if (rules === undefined || missingIds.length === 0) return new Set(missingIds);
+  if (policy.retention === undefined || isHeld || missingIds.length === 0) return new Set(missingIds);
   const history = toHistoryOfIds([...missingIds, ...targetIds], findSummary);
-  const { snapshots } = decideNeeded(history, { ...DEFAULT_POLICY, retention: rules }, NO_DECISIONS, now);
-  const firstBaseMs =
-    recoveryWindowMs === undefined ? Infinity : findChangeLogStartByIds(sourceIds, now, recoveryWindowMs);
+  const { snapshots } = decideNeeded(history, policy, NO_DECISIONS, now);
+  const firstBaseMs = hasChangeLog
+    ? findChangeLogStartByIds(sourceIds, now, policy.recoveryWindowMs)
+    : Infinity;
   return new Set(
     missingIds.filter((id) => snapshots.has(id) || pinnedIds.includes(id) || +parseIdTime(id) >= firstBaseMs),
   );

@@ -1,6 +1,6 @@
 export { isAwaited } from './awaited-copies.ts';
 export { type KeepReason } from './decide-needed.ts';
-export { listDueCopies } from './due-copies.ts';
+export { listDueCopies, readSnapshotsNeededBy } from './due-copies.ts';
 export {
   applyForgetPlan,
   type ForgetOptions,

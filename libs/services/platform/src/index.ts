@@ -73,7 +73,7 @@ export { toEditableDefinition, parseDefinitionFromRequest } from './registry/par
 export {
   recordConfiguredPolicy,
   toConfiguredOverrides,
-  selectRetentionRules,
+  resolveTargetPolicy,
 } from './retention/configured-policy.ts';
 export { planRetention } from './retention/plan-retention.ts';
 export {

@@ -13,7 +13,7 @@ import { createMemoryStorage, newStore } from '@etcd-kloset/kloset/testing';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { buildConfigurationFromObject } from '../config/load-configuration.ts';
 import { type Logger } from '../logs/logger.ts';
-import { recordConfiguredPolicy, toConfiguredOverrides } from './configured-policy.ts';
+import { recordConfiguredPolicy, toConfiguredOverrides, resolveTargetPolicy } from './configured-policy.ts';
 
 const config = buildConfigurationFromObject({
   stores: {
@@ -105,6 +105,19 @@ describe('the services', () => {
       snapshotIntervalMs: 3_600_000,
     });
     expect(await readRules('main')).toEqual({ daily: 9 });
+  });
+
+  it("replicate what the owner's policy keeps, even if the target's own rules keep less", () => {
+    const target = {
+      stores: { ...config.stores, offsite: { ...config.stores['offsite']!, retention: { last: 2 } } },
+    };
+    const stored = { policy: DEFAULT_SETUP_POLICY, ownerPolicy: DEFAULT_SETUP_POLICY };
+    for (const definition of [prod, undefined])
+      expect(resolveTargetPolicy(target, 'offsite', definition, stored).retention).toMatchObject({
+        last: 2,
+        monthly: 12,
+      });
+    expect(resolveTargetPolicy(target, 'offsite', prod, {}).retention).toEqual({ last: 2 });
   });
 
   it("never undercut the owner's policy, even with the owner key", async () => {

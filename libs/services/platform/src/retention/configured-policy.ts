@@ -16,6 +16,8 @@ import {
   describePolicy,
   recordStoreRules,
   type PolicyOverrides,
+  resolvePolicy,
+  type RetentionValues,
 } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
 import { hasLabels } from '../auth/authorize.ts';
@@ -103,13 +105,32 @@ export function toConfiguredOverrides(
         (definition.origin === 'discovered' || isOnlyLabelled(definition)));
     return { configuration: isUnreviewed ? { ...configured, retention: undefined } : configured };
   }
-  // A monitor does not keep the policy's entries, so it shows the rules that the worker has recorded.
-  if (stored.history === undefined) return {};
+  const recorded =
+    stored.history === undefined
+      ? { policy: stored.policy, layers: stored.layers ?? {} }
+      : resolveLayers(foldLayers(stored.history));
   const { retention, recoveryWindowMs } = withStoreRules(
-    resolveLayers(foldLayers(stored.history)),
+    recorded,
     selectStoreRules(config, store, definition, stored),
   )!;
   return { configuration: { retention, recoveryWindowMs } };
+}
+
+/** Returns what a replication target keeps of a cluster, once it has received the policy that is stored in the source. */
+export function resolveTargetPolicy(
+  config: Stores,
+  target: string,
+  definition: ClusterDefinition | undefined,
+  { policy, ownerPolicy }: Partial<Record<'policy' | 'ownerPolicy', ProtectionPolicy | undefined>>,
+): RetentionValues {
+  const layers = { ...(ownerPolicy && { owner: ownerPolicy }), ...(policy && { keeper: policy }) };
+  const received = {
+    policy,
+    layers,
+    signer: policy && (ownerPolicy ? ('owner' as const) : ('keeper' as const)),
+  };
+  return resolvePolicy(received, { overrides: toConfiguredOverrides(config, target, definition, received) })
+    .listed;
 }
 
 interface RecordingResult {

@@ -6,13 +6,14 @@ import {
   snapshotRecordName,
   type SnapshotSummary,
   resolveClusterPolicy,
+  type StoredPolicy,
 } from '@etcd-kloset/kloset';
 
 import { type ForgetPlan, planForget, listDueCopies } from '@etcd-kloset/retention';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { type Configuration } from '../config/configuration.ts';
 import { type StorePool } from '../stores/store-pool.ts';
-import { toConfiguredOverrides, selectRetentionRules } from './configured-policy.ts';
+import { toConfiguredOverrides, resolveTargetPolicy } from './configured-policy.ts';
 
 interface PlannedRetention {
   readonly rules: RetentionRules;
@@ -62,6 +63,7 @@ export async function planRetention(
               store,
               definition,
               cluster,
+              stored,
               summaries,
               expiringIds,
               signal,
@@ -77,6 +79,7 @@ async function findSnapshotsAwaitingReplication(
   store: string,
   definition: ClusterDefinition | undefined,
   cluster: Cluster,
+  { policy, layers }: StoredPolicy,
   summaries: ReadonlyMap<string, SnapshotSummary>,
   expiringIds: readonly string[],
   signal: AbortSignal | undefined,
@@ -86,7 +89,7 @@ async function findSnapshotsAwaitingReplication(
     const dueIds = listDueCopies(
       [...summaries.keys()],
       await listIds(await stores.openWithoutKey(target), snapshotRecordName(cluster.id, ''), signal),
-      selectRetentionRules(config, target, definition),
+      resolveTargetPolicy(config, target, definition, { policy, ownerPolicy: layers.owner }),
       (id) => summaries.get(id),
     );
     for (const id of expiringIds) if (dueIds.has(id)) awaitedIds.add(id);

@@ -1,0 +1,151 @@
+import { describeError } from '@etcd-kloset/errors';
+import {
+  listClusterIds,
+  resolveClusterFolder,
+  type KeyRing,
+  listClusterObjects,
+  listClusters,
+  type Store,
+} from '@etcd-kloset/kloset';
+import { haveSameKeys, readCopyNeeds } from '@etcd-kloset/replication';
+import { mergePlans, planThaw, type ThawPlan } from '@etcd-kloset/restore';
+import { type Invocation, type ExitCode } from '../commands/command.ts';
+import { type copyOptions } from '../commands/copy.ts';
+import { chooseSnapshots, type ClusterSnapshots, sortLatestLast } from './choose-snapshots.ts';
+import { type CopyOutcome } from './copy-outcome.ts';
+import { copyWithReencryption } from './copy-reencrypted.ts';
+import { type ClusterChunks, copyWithSameKeys, type CopyWork } from './copy-same-keys.ts';
+import { openSourceAndDestinationKeys, withSourceAndDestination } from './open-stores.ts';
+import { formatCountWithNoun } from '../output/format.ts';
+import { openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
+import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
+import { readRetentionVariables } from '../store/policy-overrides.ts';
+
+type CopyInvocation = Invocation<typeof copyOptions>;
+
+/**
+ * Copies from one store to another. `copy` and the units use this.
+ *
+ * @returns an exit code as the outcome if chunks are in cold storage, and the plan of their retrieval has been printed
+ */
+export async function copyStores(
+  invocation: CopyInvocation,
+): Promise<{ outcome: CopyOutcome | ExitCode; from: string; to: string }> {
+  const { options, report, signal } = invocation;
+  const dryRun = options.dryRun === true;
+  const copyResult = await withSourceAndDestination(invocation, async (source, target) => {
+    const storesShareKeys = haveSameKeys(source, target);
+    const reencryptionKeyRings = storesShareKeys
+      ? undefined
+      : await openSourceAndDestinationKeys(source, target, invocation);
+    const ring = reencryptionKeyRings?.from ?? (await openOptionalKey(source, invocation));
+    const clusterNamesById =
+      ring === undefined ? new Map<string, string>() : await readClusterNames(source, ring);
+    const chosenSnapshots: ClusterSnapshots[] = [];
+    for (const chosen of await selectSnapshots(source, ring, invocation)) {
+      const name = clusterNamesById.get(chosen.cluster);
+      const targetId = reencryptionKeyRings?.to.getClusterId(name ?? chosen.cluster) ?? chosen.cluster;
+      const { unneededIds, recoveryWindowMs } = await readCopyNeeds(
+        { store: source, id: chosen.cluster, ring },
+        { store: target, id: targetId, ring: reencryptionKeyRings?.to ?? ring },
+        { overrides: readRetentionVariables(invocation.environment), signal },
+      );
+      // A user who selects snapshots, or an earlier state of the store, gets exactly those.
+      const isSelected =
+        invocation.arguments.length > 0 ||
+        (options.latest ?? options.since ?? options.until ?? options.asOf) !== undefined;
+      const snapshots = chosen.snapshots.filter((id) => isSelected || !unneededIds.has(id));
+      if (snapshots.length < chosen.snapshots.length)
+        report.note(
+          `left out ${formatCountWithNoun(chosen.snapshots.length - snapshots.length, 'snapshot')} of ${name ?? chosen.cluster} that retention does not keep`,
+        );
+      chosenSnapshots.push({ ...chosen, snapshots, recoveryWindowMs });
+    }
+    const copyRequest: CopyWork = {
+      from: source,
+      to: target,
+      chosenSnapshots,
+      clusterNamesById,
+      toAddress: options.to,
+      dryRun,
+      retrieveColdChunks: (neededChunks) =>
+        thawIfNeeded(buildThawRequest(source, neededChunks, signal), invocation),
+      report,
+      signal,
+    };
+    return {
+      outcome:
+        reencryptionKeyRings === undefined
+          ? await copyWithSameKeys(copyRequest)
+          : await copyWithReencryption(copyRequest, reencryptionKeyRings, options.spoolDir),
+      from: source.storage.url,
+      to: target.storage.url,
+    };
+  });
+  const { outcome } = copyResult;
+  for (const { snapshot, state, error } of typeof outcome === 'number' ? [] : outcome.snapshots)
+    if (state === 'failed') report.warn(`snapshot ${snapshot} was not copied: ${describeError(error)}`);
+  return copyResult;
+}
+
+function buildThawRequest(
+  from: Store,
+  neededChunks: readonly ClusterChunks[],
+  signal: AbortSignal,
+): ThawRequest {
+  const { storage } = from;
+  return {
+    storage,
+    planRetrieval: async () => {
+      const thawPlans: ThawPlan[] = [];
+      for (const { cluster, chunks } of neededChunks) {
+        thawPlans.push(await planThaw({ store: from, id: cluster }, chunks, { signal }));
+      }
+      return mergePlans(thawPlans, storage.url);
+    },
+    document: { from: storage.url },
+    subject: 'the copy',
+    // Missing chunks fail only the snapshot that needs them. The other snapshots are still copied.
+    allowsMissingChunks: true,
+  };
+}
+
+/**
+ * Opens the source key if one was given. Between stores with the same keys it is needed only for cluster
+ * names.
+ */
+function openOptionalKey(
+  store: Store,
+  { options, sourceOf, environment, report, signal }: CopyInvocation,
+): Promise<KeyRing | undefined> {
+  return openGivenKeyIfAny(store, 'read', { given: options, sourceOf, environment, report, signal });
+}
+
+async function selectSnapshots(
+  store: Store,
+  ring: KeyRing | undefined,
+  { options, arguments: snapshotReferences, report, signal }: CopyInvocation,
+): Promise<ClusterSnapshots[]> {
+  const clusterFolders =
+    options.cluster === undefined
+      ? await listClusterIds(store)
+      : [await resolveClusterFolder(store.storage, options.cluster, ring)];
+  const isLatestWanted = options.latest !== undefined || snapshotReferences.includes('latest');
+  const snapshotsPerCluster: ClusterSnapshots[] = [];
+  for (const cluster of clusterFolders) {
+    const listing = await listClusterObjects({ store, id: cluster }, signal);
+    const snapshots = isLatestWanted
+      ? await sortLatestLast(store, ring, cluster, listing, report.warn)
+      : listing.snapshots;
+    snapshotsPerCluster.push({ cluster, snapshots });
+  }
+  return chooseSnapshots(
+    snapshotsPerCluster,
+    { ...options, references: snapshotReferences },
+    `the store ${store.storage.url}`,
+  );
+}
+
+async function readClusterNames(store: Store, ring: KeyRing): Promise<Map<string, string>> {
+  return new Map((await listClusters(store, ring)).map(({ cluster, name }) => [cluster.id, name]));
+}
