@@ -271,6 +271,31 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
       );
   });
 
+  it('maintains the other clusters if one fails, and stores that failure', async () => {
+    const [brokenIds, ids] = [await backUp('broken', 3), await backUp('beside', 3)];
+    const broken = clusterByName(made.store, made.ring, 'broken');
+    await start({ retention: { keepLast: 1 } }, {}, async () => {
+      const { store } = await boot.stores.open('main', 'keep');
+      const put = store.storage.put.bind(store.storage);
+      jest
+        .spyOn(store.storage, 'put')
+        .mockImplementation((name, ...rest) =>
+          name.startsWith(markerName(broken.id, 'forgotten', ''))
+            ? Promise.reject(new StorageError('storage.unsupported', 'The server rejects the marker.'))
+            : put(name, ...rest),
+        );
+    });
+    const { failed } = await until(
+      () => lastRuns(boot.redis, 'main'),
+      (runs) => (runs.failed.prune ?? runs.prune) !== undefined,
+    );
+    expect(failed.prune).toMatchObject({ error: { code: 'storage.unsupported' }, isStored: true });
+    expect([held('broken'), held('beside')]).toEqual([brokenIds, ids.slice(-1)]);
+    expect(await readTaskResults(broken, await listJournal(broken))).toMatchObject({
+      retention: { body: { failure: { code: 'storage.unsupported' } } },
+    });
+  });
+
   it('prunes the change log according to its own setting', async () => {
     await backUp('followed', 1);
     const cluster = clusterByName(made.store, made.ring, 'followed');

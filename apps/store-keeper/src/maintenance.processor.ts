@@ -1,7 +1,6 @@
 import {
   type MaintenanceJob,
   QUEUE_POLICIES,
-  type StoreTask,
   addUniqueJob,
   maintenanceQueue,
   parseJobFailure,
@@ -25,11 +24,10 @@ import { type Executor } from '@etcd-kloset/tasks';
 import { DAY_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Job, type Worker } from 'bullmq';
-import { runScheduledCheck } from './check-store.ts';
 import { executePinOrAcceptOrder } from './execute-pin-or-accept-order.ts';
-import { extendDueLocks } from './extend-locks.ts';
-import { applyRetentionAndPrune } from './prune-store.ts';
+import { maintainStore, type ScheduledJob } from './maintain-store.ts';
 import { recordJobFailure } from './record-job-failure.ts';
+import { recordTotals } from './record-totals.ts';
 
 const SCHEDULE_INTERVAL_MS = 60_000;
 /** A failed task is retried after this time at the latest. */
@@ -54,27 +52,26 @@ export class MaintenanceProcessor extends QueueProcessor {
   async process(job: Job<MaintenanceJob, unknown>, signal: AbortSignal): Promise<unknown> {
     const { store, task, order: signedPinOrAcceptOrder } = job.data;
     try {
-      if (task === 'prune')
-        return await applyRetentionAndPrune(this.boot, store, this.#describeExecutor(job, task), signal);
-      if (task === 'check')
-        return await runScheduledCheck(this.boot, job, this.#describeExecutor(job, task), signal);
-      if (task === 'locks')
-        await extendDueLocks(
-          this.boot,
+      if (task === 'prune' || task === 'check' || task === 'locks') {
+        // A check that is retried keeps its start, because the retry skips the clusters that it has finished.
+        const startedAt = new Date(task === 'check' ? job.timestamp : Date.now()).toISOString();
+        const clusters = await maintainStore(this.boot, {
           store,
-          this.#describeExecutor(job, task),
-          this.#locksExtendedAtMs,
+          job: task,
+          executor: this.#describeExecutor(job, task),
+          locksExtendedAtMs: this.#locksExtendedAtMs,
           signal,
-        );
-      else
-        await executePinOrAcceptOrder(
-          this.boot,
-          store,
-          task,
-          signedPinOrAcceptOrder!,
-          signal,
-          job.data.requestedBy,
-        );
+        });
+        return await recordTotals(this.boot, { store, job: task, startedAt, clusters });
+      }
+      await executePinOrAcceptOrder(
+        this.boot,
+        store,
+        task,
+        signedPinOrAcceptOrder!,
+        signal,
+        job.data.requestedBy,
+      );
     } catch (error) {
       if (!isStoreOutage(error)) throw error;
       throw makeOutageRetryableUntil(
@@ -185,8 +182,6 @@ export class MaintenanceProcessor extends QueueProcessor {
     }
   }
 }
-
-type ScheduledJob = StoreTask | 'locks';
 
 /** How often each job looks for the clusters whose task is due, as the timers of `setup` do. */
 function getJobIntervals({ maintenance }: StoreConfig): Record<ScheduledJob, number> {

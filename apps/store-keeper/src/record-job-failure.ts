@@ -28,6 +28,7 @@ export async function recordJobFailure(
     await requireCurrentMaintenanceKey(store, ring, () => undefined);
     for (const cluster of await selectClusters(store, ring)) {
       const last = await readLastResult(cluster, await listJournal(cluster), task);
+      isStored ||= last?.hasFailed === true && last.timeMs >= Date.parse(run.startedAt);
       if (last !== undefined && last.timeMs >= Date.parse(run.startedAt)) continue;
       if (!(await (await readTaskSchedule(cluster, executor)).isDue(task))) continue;
       // A failed job is repeated hourly, which must not fill the journal.
@@ -36,6 +37,7 @@ export async function recordJobFailure(
       isStored = true;
     }
   } catch (error) {
+    isStored = false;
     warn(error);
   }
   await recordFailedRun(redis, storeName, task, { ...run, isStored }).catch(warn);

@@ -17,11 +17,10 @@ import {
   readLastCheckReport,
   readPolicy,
   readTaskResults,
+  type ClusterOverrides,
+  resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
-import { type TaskIntervals, type TaskName, TASKS } from './task-table.ts';
-
-/** The tasks whose result is a report or a journal entry. A snapshot is its own result. */
-export type MaintenanceTask = Exclude<TaskName, 'snapshot'>;
+import { type TaskIntervals, TASKS, type MaintenanceTask } from './task-table.ts';
 
 /** A host or a worker that runs tasks. */
 export interface Executor {
@@ -31,6 +30,8 @@ export interface Executor {
   readonly role?: KeyRole | undefined;
   /** The intervals for a cluster without a stored policy. */
   readonly defaults?: Partial<TaskIntervals> | undefined;
+  /** The services' configuration. A host's variables do not make a task due. */
+  readonly overrides?: ClusterOverrides | undefined;
   /** When its settings or credentials last changed. Earlier results do not show that they work. */
   readonly configuredAtMs?: number | undefined;
   /** When it last extended the cluster's locks itself. */
@@ -68,12 +69,13 @@ export async function readTaskSchedule(cluster: Cluster, executor: Executor): Pr
   // A writer key must not postpone, or multiply, the work that a stronger key does for its cluster.
   const policy = stored.signer === 'writer' && role !== 'writer' ? undefined : stored.policy;
   const intervals = { ...DEFAULT_POLICY, ...defaults, ...policy };
+  const hasRules = resolveClusterPolicy(cluster, stored, executor.overrides).policy.retention !== undefined;
   const ownExtensionMs = Math.min(OWN_EXTENSION_DAYS, (policy?.lock?.days ?? Infinity) / 4) * 86_400_000;
   const nowMs = await readClockMs(cluster);
   const findDelayMs = async (task: MaintenanceTask): Promise<number> => {
     const { key, intervalMs, retryMs } = TASKS[task];
     if (!isAtLeastAsStrong(role, key)) return Infinity;
-    if (task === 'retention' && policy !== undefined && policy.retention === undefined) return Infinity;
+    if (task === 'retention' && policy !== undefined && !hasRules) return Infinity;
     const last = await readLastResult(cluster, journal, task);
     // A result that is dated in the future comes from a wrong clock.
     if (last === undefined || last.timeMs > nowMs + JOURNAL_TOLERANCE_MS) return -Infinity;

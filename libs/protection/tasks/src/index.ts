@@ -5,7 +5,7 @@ export {
   readBackupAnswer,
   storeBackupRequest,
 } from './backup-requests.ts';
-export { type Executor, type MaintenanceTask, readLastResult, readTaskSchedule } from './due-tasks.ts';
+export { type Executor, readLastResult, readTaskSchedule } from './due-tasks.ts';
 export { findLastDueTime, listNextDueTimes } from './cron-times.ts';
 export { findDueCopyResult, type PendingCopy } from './due-copies.ts';
 export {
@@ -16,15 +16,14 @@ export {
   readUnservedSince,
 } from './due-snapshot.ts';
 export {
-  findLockFailure,
   readBucketLockDays,
-  runCheckTask,
   runDrillTask,
   runLockTask,
   runPruneTask,
   runRetentionTask,
-  storeTaskResult,
   type TaskFailure,
   toTaskFailure,
 } from './run-tasks.ts';
-export { TASKS } from './task-table.ts';
+export { runDueTasks, runTask, type TaskRun, type TaskRunner } from './run-due-tasks.ts';
+export { type TaskSettings } from './task-functions.ts';
+export { type MaintenanceTask, TASKS } from './task-table.ts';

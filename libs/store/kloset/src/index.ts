@@ -588,7 +588,7 @@ export {
   DECISION_ENTRY,
   PIN_ENTRY,
 } from './markers/snapshot-decisions.ts';
-export { type PruneOptions, type PruneReport, pruneStore } from './prune/prune.ts';
+export { type PruneOptions, type PruneReport, type PruneRound, pruneStore } from './prune/prune.ts';
 export { type DecidePrune, type NeededChangeLog } from './prune/prune-decision.ts';
 export { type DecideLocks } from './locks/plan-cluster-locks.ts';
 export { readSnapshotHistory, type SnapshotHistory } from './snapshots/snapshot-history.ts';

@@ -12,7 +12,7 @@ import {
 import { DAY_MS, HOUR_MS } from '@etcd-kloset/timing';
 import { catchFailure, ignoreLookupError } from './failures.ts';
 import { readLocalTime, writeLocalTime } from './state-files.ts';
-import { replicate, runTask } from './maintenance.ts';
+import { replicateNow } from './maintenance.ts';
 import { readEtcdClusterId, type UnitContext, withClusterInStore } from './unit-context.ts';
 
 /** @returns the failure of the backup */
@@ -23,8 +23,7 @@ export async function backUpIfDue(context: UnitContext): Promise<TaskFailure | u
     return undefined;
   }
   const failure = await catchFailure(context, TASKS.snapshot.label, () => takeScheduledSnapshot(context));
-  if (failure === undefined && context.replicate !== undefined)
-    await runTask(context, 'replication', () => replicate(context));
+  if (failure === undefined) await replicateNow(context);
   // Another host may have stored the snapshot in the meantime.
   const isSuperseded =
     failure !== undefined &&

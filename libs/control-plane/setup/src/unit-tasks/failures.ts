@@ -9,14 +9,21 @@ import { type UnitContext } from './unit-context.ts';
  * @returns the failure, with the name of this host
  */
 export async function catchFailure(
-  { settings: { name }, report, signal }: UnitContext,
+  context: UnitContext,
   label: string,
   task: () => Promise<TaskFailure | undefined>,
 ): Promise<TaskFailure | undefined> {
   const failure = await task().catch(toTaskFailure);
-  signal.throwIfAborted();
-  if (failure === undefined) return undefined;
-  const { code, message, advice } = failure;
+  context.signal.throwIfAborted();
+  return failure && reportFailure(context, label, failure);
+}
+
+/** Logs a failure. @returns it with the name of this host */
+export function reportFailure(
+  { settings: { name }, report }: UnitContext,
+  label: string,
+  { code, message, advice }: TaskFailure,
+): TaskFailure {
   report.warn(`the ${label} has failed: ${message} ${advice ?? ''}`.trim());
   return { code, message: `on ${name}, ${message}`, advice: advice ?? `Read the journal of ${name}.` };
 }

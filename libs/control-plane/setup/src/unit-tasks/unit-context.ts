@@ -1,5 +1,4 @@
 import { type BackupOptions } from '@etcd-kloset/backup';
-import { type DrillOptions } from '@etcd-kloset/drill';
 import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
 import { type StatusOptions } from '@etcd-kloset/health';
 import {
@@ -9,7 +8,7 @@ import {
   type Store,
   type PolicyOverrides,
 } from '@etcd-kloset/kloset';
-import { type ForgetOptions } from '@etcd-kloset/retention';
+import { type TaskSettings } from '@etcd-kloset/tasks';
 import { type HostSettings } from '../host-settings.ts';
 
 export interface StoreAccess {
@@ -21,16 +20,8 @@ export interface StoreAccess {
 }
 
 /** The settings of backup.env that apply to maintenance. */
-export interface MaintenanceOptions extends Pick<ForgetOptions, 'labels'> {
+export interface MaintenanceOptions extends TaskSettings {
   readonly overrides: PolicyOverrides;
-  readonly dryRun: boolean;
-  readonly lockDays: number | undefined;
-  readonly readData: boolean;
-  readonly temporaryFolder: string | undefined;
-  /** Undefined unless the machine has an owner key and an etcd. */
-  readonly drill:
-    | (Pick<DrillOptions, 'probe'> & { readonly etcd: string; readonly etcdutl?: string | undefined })
-    | undefined;
 }
 
 /** What a unit needs from the program that runs it, which reads the variables of backup.env and opens the key files. */

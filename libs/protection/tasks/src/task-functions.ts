@@ -1,0 +1,174 @@
+/* The work of each maintenance task, as the dispatcher runs it for one cluster. */
+import { type DrillOptions, findDrillTools } from '@etcd-kloset/drill';
+import { formatCountWithNoun } from '@etcd-kloset/errors';
+import {
+  type CheckResult,
+  type Cluster,
+  type ClusterOverrides,
+  type PrunedCluster,
+  type PruneRound,
+  resolveClusterPolicy,
+  withMarkersBufferedIfFull,
+  withSharedChangeLogReads,
+} from '@etcd-kloset/kloset';
+import { type ForgetOptions, type ForgetPlan, planForget } from '@etcd-kloset/retention';
+import {
+  findLockFailure,
+  runCheckTask,
+  runDrillTask,
+  runLockTask,
+  runPruneTask,
+  runRetentionTask,
+  type TaskFailure,
+  toTaskFailure,
+} from './run-tasks.ts';
+import { type TaskIntervals, type MaintenanceTask } from './task-table.ts';
+
+/** What a host reads from its variables, and a worker from its configuration. */
+export interface TaskSettings extends Pick<ForgetOptions, 'labels'> {
+  readonly overrides: ClusterOverrides;
+  readonly dryRun?: boolean | undefined;
+  readonly lockDays?: number | undefined;
+  readonly readData?: boolean | undefined;
+  readonly temporaryFolder?: string | undefined;
+  /** Undefined unless the machine has an owner key and an etcd. */
+  readonly drill?:
+    | (Pick<DrillOptions, 'probe'> & { readonly etcd: string; readonly etcdutl?: string | undefined })
+    | undefined;
+  /** Copies the cluster to a second store, and resolves to whether everything was copied. */
+  readonly replicate?: (() => Promise<boolean>) | undefined;
+  /** Replaces the plain plan of retention. If it resolves to undefined, nothing is forgotten. */
+  readonly planRetention?: (cluster: Cluster) => Promise<ForgetPlan | undefined>;
+  /** See `RetentionPruneOptions`. */
+  readonly skipsPolicyGrace?: boolean;
+  readonly pruneRound?: PruneRound;
+}
+
+export interface TaskContext {
+  readonly settings: TaskSettings;
+  readonly report: Readonly<Record<'note' | 'warn', (sentence: string) => void>>;
+  readonly signal: AbortSignal;
+}
+
+export interface TaskOutcome {
+  /** Set if the task has left work undone, or has found a problem. */
+  readonly failure?: TaskFailure | undefined;
+  /** Whether the task stores its own result. The dispatcher otherwise does. */
+  readonly storesResult?: boolean;
+  /** Why the store has refused that result. */
+  readonly refusal?: string | undefined;
+  readonly plan?: ForgetPlan | undefined;
+  readonly forgottenIds?: readonly string[];
+  readonly pruned?: PrunedCluster | undefined;
+  readonly checked?: CheckResult;
+}
+
+type TaskFunction = (
+  cluster: Cluster,
+  context: TaskContext,
+  intervals: TaskIntervals,
+) => Promise<TaskOutcome>;
+
+export const TASK_FUNCTIONS: Readonly<Record<MaintenanceTask, TaskFunction>> = {
+  locks: extendLocks,
+  replication: replicate,
+  retention: applyRetention,
+  prune,
+  check,
+  drill,
+};
+
+async function extendLocks(
+  { store, ring, id }: Cluster,
+  { settings: { lockDays, overrides }, report, signal }: TaskContext,
+): Promise<TaskOutcome> {
+  let refusal: string | undefined;
+  const result = await runLockTask(
+    store,
+    { ring, cluster: id, days: lockDays, overrides, signal },
+    report.warn,
+    (sentence) => report.warn((refusal = sentence)),
+  );
+  report.note(`extended the locks of ${formatCountWithNoun(result.extended, 'object')}`);
+  return { failure: findLockFailure(result), storesResult: true, refusal };
+}
+
+async function replicate(_cluster: Cluster, { settings }: TaskContext): Promise<TaskOutcome> {
+  if (await settings.replicate!()) return {};
+  return { failure: { code: 'copy.incomplete', message: 'some backups could not be copied' } };
+}
+
+async function applyRetention(opened: Cluster, context: TaskContext): Promise<TaskOutcome> {
+  const { settings, report, signal } = context;
+  const { overrides, labels, dryRun = false } = settings;
+  const cluster = { ...opened, store: withMarkersBufferedIfFull(withSharedChangeLogReads(opened.store)) };
+  const plan = await (settings.planRetention?.(cluster) ??
+    planForget(cluster, { overrides, labels, signal }));
+  if (plan === undefined) return prune(cluster, context);
+  const forgottenIds = dryRun ? [] : await runRetentionTask(plan, report.warn, signal);
+  report.note(`forgot ${formatCountWithNoun(forgottenIds.length, 'snapshot')}`);
+  for (const id of plan.unreadable) report.warn(`snapshot ${id} cannot be read, so it is kept`);
+  const source = resolveClusterPolicy(cluster, plan.stored, overrides).findSource('retention');
+  const skipsPolicyGrace = settings.skipsPolicyGrace === true || source === 'variable' || source === 'host';
+  const outcome = await prune(cluster, { ...context, settings: { ...settings, skipsPolicyGrace } });
+  return { ...outcome, plan, forgottenIds };
+}
+
+async function prune(
+  { store, ring, id }: Cluster,
+  { settings, report, signal }: TaskContext,
+): Promise<TaskOutcome> {
+  const { overrides, dryRun = false, skipsPolicyGrace, pruneRound: round } = settings;
+  const options = { clusterIds: new Set([id]), overrides, dryRun, skipsPolicyGrace, round, signal };
+  const [pruned] = (await runPruneTask(store, ring, options, report.warn)).clusters;
+  if (pruned === undefined) return {};
+  for (const warning of pruned.warnings) if (warning !== pruned.stopped?.message) report.warn(warning);
+  report.note(
+    `${dryRun ? 'would remove' : 'removed'} ${formatCountWithNoun(pruned.removed.length, 'snapshot')} and ${formatCountWithNoun(pruned.freed.objects, 'object')}`,
+  );
+  return { failure: pruned.stopped && toTaskFailure(pruned.stopped), storesResult: !dryRun, pruned };
+}
+
+async function check(
+  cluster: Cluster,
+  { settings: { readData, temporaryFolder }, report, signal }: TaskContext,
+  { checkWithinMs }: TaskIntervals,
+): Promise<TaskOutcome> {
+  let refusal: string | undefined;
+  const checked = await runCheckTask(cluster, checkWithinMs, {
+    readData,
+    temporaryFolder,
+    onReportFailure: ({ message }) => (refusal = message),
+    signal,
+  });
+  for (const warning of checked.warnings) report.warn(warning);
+  report.note(`checked ${formatCountWithNoun(checked.objects, 'object')}`);
+  const failure = {
+    code: 'store.damaged',
+    message: `the check found ${formatCountWithNoun(checked.problems.length, 'problem')}`,
+    advice: 'Run `etcd-kloset check`, which names them.',
+  };
+  return {
+    failure: checked.problems.length === 0 ? undefined : failure,
+    // A writer key cannot store a report.
+    storesResult: cluster.ring.role !== 'writer',
+    refusal,
+    checked,
+  };
+}
+
+async function drill(cluster: Cluster, { settings, report, signal }: TaskContext): Promise<TaskOutcome> {
+  const result = await runDrillTask(cluster, undefined, {
+    tools: await findDrillTools(settings.drill, signal),
+    probe: settings.drill!.probe,
+    temporaryFolder: settings.temporaryFolder,
+    note: report.note,
+    warn: report.warn,
+    signal,
+  });
+  if (result?.passed === false) return { failure: toTaskFailure(result.failure), storesResult: true };
+  report.note(
+    result === undefined ? 'there is no snapshot for a drill' : `passed: drill of ${result.snapshot}`,
+  );
+  return { storesResult: true };
+}
