@@ -503,7 +503,6 @@ export {
   describePolicy,
   formatPolicyChanges,
   listPolicyChanges,
-  strengthenPolicy,
   type PolicyChange,
   formatPolicyDuration,
 } from './policy/compare-policies.ts';
