@@ -29,8 +29,19 @@ const JEST = path.join(
   'bin/jest.js',
 );
 
-/** Bundles the programs that the tests start, runs Jest with a private temporary folder, and returns its exit code. */
-export async function runJest(args: readonly string[]): Promise<number> {
+/** Runs Jest, and returns its exit code. */
+export function runJest(args: readonly string[]): Promise<number> {
+  return withTestEnvironment(args, (env) => spawnJest(args, env));
+}
+
+/**
+ * Bundles the programs that the tests start, and calls `run` with the variables for a test process, which name a
+ * private temporary folder. `args` are Jest's arguments.
+ */
+export async function withTestEnvironment<Result>(
+  args: readonly string[],
+  run: (env: NodeJS.ProcessEnv) => Result | Promise<Result>,
+): Promise<Result> {
   await bundleThreads(BUNDLED_THREADS);
   const program = createNumberedFolder(path.join(CACHE, 'program-under-test'));
   const temp = mkdtempSync(path.join(findRamDisk() ?? tmpdir(), 'kloset-'));
@@ -47,7 +58,7 @@ export async function runJest(args: readonly string[]): Promise<number> {
     // Some test servers run as the user `nobody`.
     chmodSync(temp, 0o755);
     for (const name of ['state', 'run']) mkdirSync(path.join(temp, name));
-    return spawnJest(args, {
+    return await run({
       // V8 reports imprecise coverage for code that it loads from the compile cache.
       ...(!args.includes('--coverage') && { NODE_COMPILE_CACHE: prepareCompileCache() }),
       ETCD_KLOSET_TEST_DISK: '/var/tmp',
