@@ -1,82 +1,8 @@
 import { type JsonObject } from '@etcd-kloset/kubernetes';
-import { type KubeApi } from '../cluster/kube-api.ts';
-import { type ObjectChange } from '../incident/object-changes.ts';
-import { getMetadata, withFields } from '../objects/object-fields.ts';
-import { KubeStatusError } from '../revert-error.ts';
+import { withFields } from '../objects/object-fields.ts';
+import { build, listActions, plan, toChange } from '../spec-support/plan-in-cluster.ts';
 import { compareStep } from './compare-step.ts';
-import { describeStep, planRevert, type RevertPlan } from './plan-revert.ts';
-import { buildObjectPath } from './plan-step.ts';
-
-const KINDS = [
-  'ConfigMap',
-  'Namespace',
-  'Pod',
-  'Service',
-  'PersistentVolume',
-  'PersistentVolumeClaim',
-] as const;
-const toResource = (kind: unknown): string => `${String(kind).toLowerCase()}s`;
-
-function build(
-  kind: (typeof KINDS)[number],
-  name: string,
-  metadata: JsonObject = {},
-  spec: JsonObject = {},
-): JsonObject {
-  const namespace: JsonObject =
-    kind === 'PersistentVolume' || kind === 'Namespace' ? {} : { namespace: 'shop' };
-  return { apiVersion: 'v1', kind, metadata: { name, uid: name, ...namespace, ...metadata }, spec };
-}
-
-function toChange(type: 'created' | 'deleted', object: JsonObject): ObjectChange {
-  const [name, namespace] = [getMetadata(object, 'name'), getMetadata(object, 'namespace') || undefined];
-  return {
-    key: name,
-    place: { prefix: '/registry/', resource: toResource(object['kind']), namespace, name },
-    type,
-    before: type === 'deleted' ? object : undefined,
-    after: type === 'created' ? object : undefined,
-    unknownFields: [],
-  };
-}
-
-/** Plans against an API server that has these objects, and refuses to list the resource `forbidden`. */
-function plan(
-  changes: readonly ObjectChange[],
-  live: readonly JsonObject[],
-  options: Partial<RevertPlan['options']> = {},
-  forbidden = '',
-): Promise<RevertPlan> {
-  const answers = new Map<string, JsonObject>([
-    ['/api/v1', { resources: KINDS.map((kind) => ({ kind, name: toResource(kind), namespaced: true })) }],
-    [
-      '/api/v1/namespaces/shop/persistentvolumeclaims',
-      { items: live.filter(({ kind }) => kind === 'PersistentVolumeClaim') },
-    ],
-    ['/api/v1/namespaces/shop/configmaps', { items: live.filter(({ kind }) => kind === 'ConfigMap') }],
-    ['/api/v1/services', { items: live.filter(({ kind }) => kind === 'Service') }],
-    ...live.map((object) => [buildObjectPath(toChange('created', object)), object] as const),
-  ]);
-  const api: KubeApi = {
-    server: 'https://api.example.test',
-    context: 'test',
-    namespace: 'default',
-    request(_, path) {
-      if (path.includes(`/${forbidden}?`)) return Promise.reject(new KubeStatusError(403, 'forbidden'));
-      const answer = answers.get(path.split('?')[0]!);
-      return answer ? Promise.resolve(answer) : Promise.reject(new KubeStatusError(404, 'not found'));
-    },
-    close: () => undefined,
-  };
-  return planRevert(
-    api,
-    { changes, unreadable: [], routineCount: 0 },
-    { overwriteConflicts: false, deleteCreated: false, recreate: [], revisionBefore: 1, ...options },
-  );
-}
-
-const listActions = ({ steps }: RevertPlan): string[] =>
-  steps.map(({ action, change }) => `${action} ${change.key}`);
+import { describeStep, type RevertPlan } from './plan-revert.ts';
 
 describe('the warning that a change will be repeated', () => {
   it.each(['kustomize', 'helm'])('names Flux for an object of its %s controller', async (controller) => {
@@ -172,7 +98,7 @@ it('needs to list the claims only for objects that can affect one', async () => 
     deleted.map((object) => toChange('deleted', object)),
     [],
     {},
-    'persistentvolumeclaims',
+    /persistentvolumeclaims\?/,
   );
   expect(listActions(result).sort()).toEqual(['create stateless', 'none data', 'none db']);
 });
@@ -233,7 +159,7 @@ it('announces that a Service gets a new address', async () => {
   const changes = [buildService('a', '10.96.0.7'), buildService('b', '10.96.0.8')].map((each) =>
     toChange('deleted', each),
   );
-  const describeAll = async (forbidden?: string): Promise<string[][]> => {
+  const describeAll = async (forbidden?: RegExp): Promise<string[][]> => {
     const result = await plan(changes, [buildService('other', '10.96.0.7')], {}, forbidden);
     return result.steps.map((step) => describeStep(step, result));
   };
@@ -241,7 +167,7 @@ it('announces that a Service gets a new address', async () => {
     [expect.stringContaining('another Service has the cluster IP 10.96.0.7')],
     [],
   ]);
-  expect((await describeAll('services'))[1]).toEqual(['with a new address if its old one is taken']);
+  expect((await describeAll(/services\?/))[1]).toEqual(['with a new address if its old one is taken']);
 });
 
 describe('the description of a changed field', () => {

@@ -10,6 +10,8 @@ export interface TestWrite {
   readonly spec?: JsonObject | 'encrypted' | undefined;
   readonly manager?: string | undefined;
   readonly metadata?: JsonObject | undefined;
+  /** Other top-level fields, such as the kind. */
+  readonly fields?: JsonObject | undefined;
 }
 
 /** The objects in `existing` have revision 1, and the writes follow. */
@@ -34,7 +36,7 @@ export function buildHistory(existing: readonly TestWrite[], writes: readonly Te
       entry,
       spec === 'encrypted'
         ? 'k8s:enc:aescbc:v1:k1:x'
-        : toJson({ apiVersion: 'v1', kind: 'Thing', metadata, spec }),
+        : toJson({ apiVersion: 'v1', kind: 'Thing', metadata, spec, ...write.fields }),
     );
     return { revision, value: { entry, source } };
   };
