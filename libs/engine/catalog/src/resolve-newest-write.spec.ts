@@ -1,0 +1,338 @@
+import { findNewestWriteAfterSnapshot, readChangeLogState } from './change-log-state.ts';
+import { findNamedSnapshot, resolveRestorePoint } from './resolve-restore-point.ts';
+import { at, IMPORTED, snapshot, toMs } from './spec-support/outlines.ts';
+import { StoredCluster } from './spec-support/stored-cluster.ts';
+
+let prod: StoredCluster;
+let firstId: string;
+beforeEach(async () => {
+  prod = await StoredCluster.create();
+  firstId = await prod.backUp('A', 10, 0);
+});
+
+const containing = (text: string): string => expect.stringContaining(text) as string;
+const resolveNow = (name?: string): Promise<string[]> =>
+  prod.resolve({ second: 'now', ...(name !== undefined && { name }) });
+const findNewestWrite = (name: string) =>
+  findNewestWriteAfterSnapshot({ cluster: prod.cluster, summary: prod.snapshots[name]! });
+const readState = (name: string) => readChangeLogState(prod.cluster, prod.snapshots[name]!);
+const resolveTime = async () =>
+  (await resolveRestorePoint(prod.cluster, { reference: 'latest', cluster: 'prod', time: 'now' })).at;
+
+describe('the newest write', () => {
+  it('is the latest snapshot itself if nothing follows it', async () => {
+    expect([await resolveNow(), await findNewestWrite('A')]).toEqual([['A itself'], undefined]);
+    expect(await readState('A')).toEqual({ revision: 10, time: at(0), damage: [] });
+  });
+
+  it('is the end of the change log, from any snapshot of the timeline', async () => {
+    await prod.follow(10, [10]);
+    await prod.backUp('B', 11, 20);
+    await prod.follow(11, [30]);
+    await prod.follow(12, [40]);
+    expect([await resolveNow(), await resolveNow('A')]).toEqual([['B 13'], ['A 13']]);
+    expect(await resolveTime()).toEqual({ revision: 13, written: at(40) });
+    for (const name of ['A', 'B'])
+      expect(await findNewestWrite(name)).toEqual({ revision: 13, time: at(40) });
+  });
+
+  it('keeps its own time in a later snapshot and after heartbeats', async () => {
+    await prod.follow(10, [5]);
+    await prod.follow(11, [10]);
+    await prod.backUp('B', 12, 20);
+    await prod.idle(12, 30);
+    expect([await resolveNow(), await resolveTime()]).toEqual([
+      ['B itself'],
+      { revision: 12, written: at(10) },
+    ]);
+    expect(await findNewestWrite('B')).toBeUndefined();
+  });
+
+  it('belongs to the timeline of a named snapshot, without a warning about later timelines', async () => {
+    await prod.follow(10, [10]);
+    await prod.backUp('B', 5, 20, { etcd: { timeline: 2 } });
+    await prod.follow(5, [30], { timeline: 2 });
+    await prod.follow(1, [40], { timeline: 3 });
+    expect([await resolveNow('A'), await findNewestWrite('A')]).toEqual([
+      ['A 11'],
+      { revision: 11, time: at(10) },
+    ]);
+    expect(await resolveNow('B')).toEqual(['B 6', containing('a timeline that has no snapshot')]);
+  });
+
+  it('is refused after a data loss, also behind a later import', async () => {
+    await prod.backUp('B', 1, 20, { lastUnambiguousId: firstId, etcd: { timeline: 2 } });
+    expect((await resolveNow())[0]).toBe('snapshot.ambiguous');
+    await prod.backUp('I', 50, 30, IMPORTED);
+    expect((await resolveNow())[0]).toBe('snapshot.ambiguous');
+    expect(await resolveNow('B')).toEqual(['B itself', containing('etcd lost its data')]);
+  });
+
+  it('may have been undone if etcd was last seen before it', async () => {
+    await prod.follow(10, [10, 20], { upToDateAt: undefined, seenAt: toMs(-5), connectedAt: toMs(-10) });
+    expect(await resolveNow()).toEqual([
+      'A 12',
+      'etcd was last seen at revision 10. The later revisions up to 12 may have been undone since',
+    ]);
+  });
+});
+
+describe('stored changes that cannot be restored', () => {
+  const warning = (reason: string): string =>
+    `newer changes are stored, but cannot be restored from snapshot A: ${reason}`;
+
+  it.each<[string, () => Promise<unknown>, number, number]>([
+    ['the change log has a gap after revision 11', () => prod.follow(13, [40]), 14, 40],
+    [
+      'the newest changes belong to a timeline that has no snapshot',
+      () => prod.follow(3, [40], { timeline: 2 }),
+      4,
+      40,
+    ],
+    [
+      "the change log after revision 11 differs from etcd's data",
+      async () => [await prod.follow(11, [20, 30]), await prod.idle(13, 40, { missed: [11, 14] })],
+      13,
+      30,
+    ],
+    [
+      'the part of the change log with revision 12 is missing',
+      async () => [prod.loseSegment(await prod.follow(11, [20])), await prod.follow(12, [40])],
+      13,
+      40,
+    ],
+    [
+      'the part of the change log with revision 12 is corrupt',
+      async () => [prod.corruptSegment(await prod.follow(11, [20]), 'header'), await prod.follow(12, [40])],
+      13,
+      40,
+    ],
+    [
+      'the part of the change log after revision 11 is corrupt',
+      async () => prod.corruptSegment(await prod.follow(11, [20]), 'header'),
+      11,
+      10,
+    ],
+    [
+      'a follower whose clock had stopped has stored changes of another history, so etcd may have been reverted to that history',
+      () => prod.follow(3, [-5], { timeline: 2, connectedAt: toMs(50) }),
+      11,
+      10,
+    ],
+  ])('are reported everywhere: %s', async (unusable, damage, revision, second) => {
+    await prod.follow(10, [10]);
+    await damage();
+    expect(await resolveNow()).toEqual(['A 11', warning(unusable)]);
+    expect(await readState('A')).toMatchObject({ revision: 11, time: at(10), unusable });
+    expect(await findNewestWrite('A')).toEqual({ revision, time: at(second), unusable });
+  });
+
+  it('are reported for a snapshot that is the newest restore point, and for no snapshot after the damage', async () => {
+    prod.corruptSegment(await prod.follow(10, [10]), 'header');
+    expect(await findNewestWrite('A')).toEqual({
+      revision: 10,
+      time: at(0),
+      unusable: containing('after revision 10 is corrupt'),
+    });
+    await prod.follow(11, [20]);
+    await prod.backUp('B', 12, 30);
+    expect([await resolveNow(), await findNewestWrite('A'), (await readState('B')).damage]).toEqual([
+      ['B itself'],
+      undefined,
+      [],
+    ]);
+  });
+
+  it('include corrupt rows, unless another follower has stored the same revisions', async () => {
+    await prod.follow(10, [10]);
+    prod.corruptSegment(await prod.follow(11, [20]), 'rows');
+    expect(await resolveNow()).toEqual([
+      'A 11',
+      warning('the part of the change log with revision 12 is corrupt'),
+    ]);
+    await prod.follow(11, [21]);
+    expect(await resolveNow()).toEqual(['A 12']);
+  });
+});
+
+describe('a damaged latest snapshot', () => {
+  it('is bypassed through the change log without a warning', async () => {
+    await prod.follow(10, [10]);
+    await prod.backUp('B', 11, 9000);
+    prod.loseChunk('B');
+    expect(await resolveNow()).toEqual(['A 11']);
+    prod.loseChunk('A');
+    expect(await resolveNow()).toEqual(['B itself']);
+  });
+
+  it('is named in a warning if it has newer writes', async () => {
+    await prod.backUp('B', 11, 20);
+    prod.loseChunk('B');
+    expect(await resolveNow()).toEqual([
+      'A itself',
+      'snapshot B has newer writes, but an object that it needs is missing or corrupt',
+    ]);
+  });
+
+  it('with an unreadable record is replaced only for a point in time', async () => {
+    await prod.backUp('B', 11, 20);
+    await prod.backUp('C', 12, 30);
+    prod.corruptRecord('C');
+    expect(await resolveNow()).toEqual([
+      'B itself',
+      'the record of the latest snapshot, C, cannot be read, so newer writes may be left out',
+    ]);
+    expect((await prod.resolve({}))[1]).toContain('snapshots/C');
+  });
+
+  it('is named in a warning behind a later import, unlike older and later unreadable records', async () => {
+    await prod.backUp('B', 11, 20);
+    await prod.backUp('C', 12, 30);
+    await prod.backUp('I', 11, 40, IMPORTED);
+    for (const name of ['A', 'C']) prod.corruptRecord(name);
+    expect(await resolveNow()).toEqual([
+      'B itself',
+      'the record of snapshot C cannot be read, so newer writes may be left out',
+    ]);
+  });
+});
+
+describe('an imported file that is the latest snapshot', () => {
+  it('is restored with a warning, unless it is named', async () => {
+    await prod.backUp('I', 5, 20, IMPORTED);
+    await prod.backUp('J', 6, 30, IMPORTED);
+    expect(await prod.resolve({})).toEqual([
+      'J itself',
+      'the latest snapshot, J, is an imported file. The last backup of the running cluster is A',
+    ]);
+    expect(await prod.resolve({ name: 'J' })).toEqual(['J itself']);
+  });
+
+  it('has the newest write if its revision is higher too', async () => {
+    await prod.backUp('I', 11, 20, IMPORTED);
+    expect(await resolveNow()).toEqual([
+      'I itself',
+      'the newest stored write is in the imported file I. The last backup of the running cluster is A',
+    ]);
+    expect([await resolveTime(), await findNewestWrite('I')]).toEqual([
+      { revision: 11, written: at(20) },
+      undefined,
+    ]);
+  });
+
+  it('is only mentioned if its revision is lower, and not once the cluster was seen later', async () => {
+    await prod.backUp('I', 9, 20, IMPORTED);
+    expect(await resolveNow()).toEqual([
+      'A itself',
+      'the imported file I has a later time, but nothing shows that it has newer writes. Name it to restore it',
+    ]);
+    expect(await findNewestWrite('I')).toEqual({ revision: 10, time: at(0) });
+    await prod.follow(10, [20]);
+    expect([await resolveNow(), await findNewestWrite('I')]).toEqual([
+      ['A 11'],
+      { revision: 11, time: at(20) },
+    ]);
+  });
+
+  it.each([
+    [7, undefined],
+    [8, { revision: 11, time: at(10) }],
+  ])(
+    'leaves out no write if its last row has the checksum of the last backup: %i',
+    async (lastRowCrc, newestWrite) => {
+      await prod.backUp('B', 11, 10, { lastRowCrc: 7 });
+      await prod.backUp('I', 11, 20, { ...IMPORTED, lastRowCrc });
+      expect([await resolveNow(), await findNewestWrite('I')]).toEqual([['B itself'], newestWrite]);
+    },
+  );
+
+  it('leaves out nothing if there is no other snapshot, except changes that have lost theirs', async () => {
+    prod = await StoredCluster.create();
+    expect(await readChangeLogState(prod.cluster, snapshot(7, 5, IMPORTED))).toEqual({
+      revision: 7,
+      time: at(5),
+      damage: [],
+    });
+    await prod.backUp('I', 9, 20, IMPORTED);
+    expect([await prod.resolve({}), await resolveNow(), await findNewestWrite('I')]).toEqual([
+      ['I itself'],
+      ['I itself'],
+      undefined,
+    ]);
+    await prod.follow(10, [5]);
+    await prod.follow(11, [10]);
+    expect(await findNewestWrite('I')).toEqual({
+      revision: 12,
+      time: at(10),
+      unusable: containing('no snapshot'),
+    });
+  });
+});
+
+describe('a name that another cluster has used too', () => {
+  it('is a warning for every restore point of `latest`', async () => {
+    await prod.backUp('B', 11, 20, { contestedBy: firstId });
+    const warning = containing(
+      'another cluster was also backed up as prod, last in snapshot A. Make sure that you mean the cluster of snapshot B (',
+    );
+    expect([await prod.resolve({}), await resolveNow(), await prod.resolve({ name: 'B' })]).toEqual([
+      ['B itself', warning],
+      ['B itself', warning],
+      ['B itself'],
+    ]);
+    await prod.backUp('I', 11, 30, IMPORTED);
+    expect(await resolveNow()).toEqual(['B itself', warning]);
+  });
+});
+
+it('an unknown cluster is refused with the names that exist', async () => {
+  const { store, ring } = prod.cluster;
+  await expect(findNamedSnapshot(store, ring, 'latest', 'prd')).rejects.toMatchObject({
+    advice: containing('prod'),
+  });
+  await expect(findNamedSnapshot(store, ring, '2001', 'prod')).rejects.toThrow('2001');
+});
+
+describe("the change log's state", () => {
+  it('has the members that disagree after the latest snapshot', async () => {
+    const hashes = (revision: number) =>
+      [1, 2].map((hash) => ({ revision, compactRevision: 0, hash, members: [`m${hash}`] }));
+    await prod.follow(10, [10], { hashes: hashes(10) });
+    expect((await readState('A')).disagreement).toBeUndefined();
+    await prod.follow(11, [20], { hashes: hashes(11) });
+    expect((await readState('A')).disagreement).toContain('at revision 11 (m1 versus m2)');
+  });
+
+  it('has what the followers last recorded about themselves', async () => {
+    await prod.follow(10, [10], { nextRecordBy: toMs(500), upToDateAt: undefined, connectedAt: toMs(3) });
+    expect((await readState('A')).follower).toEqual({
+      upToDateAt: at(3),
+      nextRecordBy: at(500),
+      isIdle: false,
+    });
+    await prod.idle(11, 20, { nextRecordBy: toMs(80) });
+    expect((await readState('A')).follower).toEqual({
+      upToDateAt: at(20),
+      nextRecordBy: at(500),
+      isIdle: true,
+    });
+    await prod.follow(11, [30], { seenAt: toMs(15), upToDateAt: undefined });
+    await prod.follow(12, [40], { seenAt: undefined, upToDateAt: undefined });
+    expect((await readState('A')).follower).toMatchObject({ isIdle: true });
+    await prod.idle(13, 50);
+    expect((await readState('A')).follower).toEqual({ upToDateAt: at(50), isIdle: true });
+  });
+
+  it.each([
+    [6, true],
+    [8, false],
+  ])(
+    'has a follower that stopped %i days ago, long before the latest snapshot: %s',
+    async (days, isReported) => {
+      const now = (Date.now() - toMs(0)) / 1000;
+      await prod.follow(10, [now - days * 86_400]);
+      await prod.backUp('B', 11, now);
+      expect((await readState('B')).follower !== undefined).toBe(isReported);
+    },
+  );
+});
