@@ -1,4 +1,5 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
+import { listSegmentObjects } from '../change-log/list-change-log.ts';
 import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { deletionListName, markerName } from '../format/object-names.ts';
@@ -65,6 +66,8 @@ export async function deleteObsoleteMetadata(
 /** Damage notes also name the chunks inside segments, so all notes stay if the change log cannot be read. */
 async function removeDeletedFromDamageNotes(run: PruneRun, listing: PruneListing): Promise<void> {
   const { signal } = run.options;
+  // Reading the outlines would take a denied listing for an empty change log.
+  if ((await ignoreObjectError(listSegmentObjects(run.cluster, { signal }), signal)) === undefined) return;
   const segments = await ignoreObjectError(readSegmentOutlines(run.cluster, new Date(1), signal), signal);
   if (segments === undefined) return;
   const segmentDigests = new Set(segments.map(({ digest }) => digest));
