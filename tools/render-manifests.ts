@@ -1,11 +1,11 @@
 /**
- * Generates the manifests in k8s/ from charts/etcd-kloset:
+ * Generates the manifests in k8s/ from charts/etcd-kloset, and the chart's copies of files outside it:
  *
  *   npx node tools/render-manifests.ts [FOLDER]   default: this repository
  *
  * Helm's labels and release prefix are removed, so the chart's object RELEASE-api is named `api`.
  */
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { CHART, helmTemplate, HELM_METADATA, replaceHelmReleaseNames } from '@etcd-kloset/testing';
 import { format } from 'prettier';
@@ -116,6 +116,13 @@ const CONFIGURATIONS: Readonly<Record<string, readonly string[]>> = {
   'example/etcd-kloset.yaml': ['clusters'],
 };
 
+/** The chart has copies of these files. Flux drops symbolic links, and kustomize reads no file outside its own folder. */
+const COPIED_INTO_CHART = [
+  'observability/alerts.yaml',
+  'observability/dashboard.json',
+  'k8s/overlays/redis/redis.conf',
+];
+
 /** Returns the content of every generated file, by its path in the repository. */
 async function renderFiles(): Promise<ReadonlyMap<string, string>> {
   const files = new Map<string, string>();
@@ -204,6 +211,10 @@ async function formatYaml(text: string): Promise<string> {
 }
 
 const [folder = ROOT] = process.argv.slice(2);
+const chartFiles = path.join(folder, path.relative(ROOT, CHART), 'files');
+await mkdir(chartFiles, { recursive: true });
+for (const file of COPIED_INTO_CHART)
+  await copyFile(path.join(ROOT, file), path.join(chartFiles, path.basename(file)));
 for (const [file, text] of await renderFiles()) {
   await mkdir(path.dirname(path.join(folder, file)), { recursive: true });
   await writeFile(path.join(folder, file), text);

@@ -408,9 +408,8 @@ networkPolicy:
   enabled: true
   # Applies that default to all pods of the namespace, not only to those of this release.
   wholeNamespace: false
-  dns:
-    - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: kube-system } }
-    - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: openshift-dns } }
+  # The peers that answer DNS queries. By default, any address may, because no selector matches a node-local DNS cache.
+  dns: []
   # The ports in config.clusters are added. List the ports of clusters that are registered through the API or the controller.
   etcdPorts: [2379]
   # For stores on S3 and Azure, and on SFTP. The ports in the URLs of config.stores are added.

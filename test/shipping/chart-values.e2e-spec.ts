@@ -35,7 +35,7 @@ function listUserIds(objects: readonly KubeObject[]): Set<string> {
 await describeWith(provideTool('helm'), 'the chart', ({ programs }) => {
   /** `helm template` omits the notes, so a copy of the chart renders them into an object. */
   async function renderWarnings(values: object): Promise<string[]> {
-    cpSync(CHART, folder, { recursive: true, dereference: true });
+    cpSync(CHART, folder, { recursive: true });
     const notes = readFileSync(path.join(CHART, 'templates/NOTES.txt'), 'utf8');
     const template = `{{ define "notes" }}${notes}{{ end }}notes: {{ include "notes" . | toJson }}`;
     writeFileSync(path.join(folder, 'templates/notes.yaml'), template);

@@ -1,16 +1,10 @@
-import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { CHART, describeWith, helmTemplate, HELM_METADATA, provideTool, run } from '@etcd-kloset/testing';
 import { parse, parseAllDocuments } from 'yaml';
-import { chartVariants } from './support/chart.ts';
-import {
-  type KubeObject,
-  mayReach,
-  formatObjectName,
-  type PodSpec,
-  type Selector,
-} from './support/kube-object.ts';
+import { chartVariants, parseObjects } from './support/chart.ts';
+import { type KubeObject, mayReach, formatObjectName, type PodSpec } from './support/kube-object.ts';
 import { validateObjects } from './support/kube-schemas.ts';
 import { buildKustomizations } from './support/kustomize.ts';
 import { type Pod, listPods } from './support/pods.ts';
@@ -34,7 +28,7 @@ await describeWith(
       const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-manifests-'));
       try {
         await run(process.execPath, [inRepository('tools/render-manifests.ts'), folder]);
-        const files = globSync('**/*.yaml', { cwd: folder });
+        const files = globSync('**/*.{yaml,json,conf}', { cwd: folder });
         expect(files.length).toBeGreaterThan(15);
         for (const file of files) {
           expect(`${file}\n${text(file)}`).toBe(`${file}\n${readFileSync(path.join(folder, file), 'utf8')}`);
@@ -54,6 +48,11 @@ await describeWith(
         expect(comparable(plain)).toEqual(comparable(built.objects.filter(isLeft)));
       },
     );
+
+    it('has no symbolic links, which Flux leaves out of a chart from Git', () => {
+      const entries = readdirSync(CHART, { recursive: true, withFileTypes: true });
+      expect(entries.filter((entry) => entry.isSymbolicLink()).map(({ name }) => name)).toEqual([]);
+    });
 
     it('passes `helm lint`', async () => {
       await run(helm, ['lint', '--strict', CHART]);
@@ -116,7 +115,7 @@ await describeWith(
     it('works as a subchart that its parent can switch off', async () => {
       const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-parent-'));
       try {
-        cpSync(CHART, path.join(folder, 'charts/etcd-kloset'), { recursive: true, dereference: true });
+        cpSync(CHART, path.join(folder, 'charts/etcd-kloset'), { recursive: true });
         const part = { name: 'etcd-kloset', version: PRODUCT_VERSION, condition: 'etcd-kloset.enabled' };
         const parent = { apiVersion: 'v2', name: 'parent', version: '1.0.0', dependencies: [part] };
         writeFileSync(path.join(folder, 'Chart.yaml'), JSON.stringify(parent));
@@ -138,7 +137,7 @@ await describeWith(
       expect(limits).toEqual(['512MiB', '1024MiB', '1430MiB', '1024MiB']);
     });
 
-    it('allows traffic to the nodes of Azure Managed Redis and to the DNS of OpenShift', async () => {
+    it('allows traffic to the nodes of Azure Managed Redis', async () => {
       const objectsFor = async (port: number): Promise<KubeObject[]> =>
         parseAllDocuments(await helmTemplate({ redis: { port } })).map((each) => each.toJS() as KubeObject);
       const [azure, other] = await Promise.all([objectsFor(10_000), objectsFor(6379)]);
@@ -148,14 +147,21 @@ await describeWith(
         [10_000, 8500, 8599, 8600].map((port) => mayReach(objects, labels, '10.1.2.3', port));
       expect(reached(azure)).toEqual([true, true, true, false]);
       expect(reached(other)).toEqual([false, false, false, false]);
-      const { spec } = other.find(({ metadata }) => metadata.name === 'unnamed-names')!;
-      const [{ to, ports }] = spec!['egress'] as [
-        { to: { namespaceSelector: Selector }[]; ports: { port: number }[] },
-      ];
-      expect(to.map(({ namespaceSelector }) => Object.values(namespaceSelector.matchLabels!))).toContainEqual(
-        ['openshift-dns'],
-      );
-      expect(ports.map(({ port }) => port)).toEqual([53, 53, 5353, 5353]);
+    });
+
+    it("lets every pod reach a node-local DNS cache and OpenShift's DNS, unless `dns` names other peers", async () => {
+      const reachesDns = (objects: readonly KubeObject[], address: string): Set<boolean> =>
+        new Set(
+          listPods(objects).flatMap(({ labels }) =>
+            [53, 5353].map((port) => mayReach(objects, labels, address, port)),
+          ),
+        );
+      const defaults = parseObjects(await helmTemplate({}));
+      expect(reachesDns(defaults, '169.254.25.10')).toEqual(new Set([true]));
+      const dns = [{ ipBlock: { cidr: '10.96.0.10/32' } }];
+      const limited = parseObjects(await helmTemplate({ networkPolicy: { dns } }));
+      expect(reachesDns(limited, '10.96.0.10')).toEqual(new Set([true]));
+      expect(reachesDns(limited, '169.254.25.10')).toEqual(new Set([false]));
     });
 
     it('names the claim of Redis as docs/services/kubernetes.md does', () => {

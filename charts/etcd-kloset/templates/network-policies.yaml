@@ -26,14 +26,16 @@ spec:
   podSelector: {{ toJson $all }}
   policyTypes: [Egress]
   egress:
-    - to:
-        {{- toYaml .Values.networkPolicy.dns | nindent 8 }}
-      ports:
+    - ports:
         - { protocol: UDP, port: 53 }
         - { protocol: TCP, port: 53 }
         # OpenShift's DNS pods listen on port 5353.
         - { protocol: UDP, port: 5353 }
         - { protocol: TCP, port: 5353 }
+      {{- with .Values.networkPolicy.dns }}
+      to:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
 ---
 # Every service connects to Redis.
 apiVersion: networking.k8s.io/v1

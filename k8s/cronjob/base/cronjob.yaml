@@ -84,8 +84,7 @@ spec:
   policyTypes: [Egress]
   egress:
     - ports: [{ protocol: TCP, port: 2379 }]
-    - to:
-        - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: kube-system } }
-      ports:
+    # DNS is allowed to any address, because no selector matches a node-local cache.
+    - ports:
         - { protocol: UDP, port: 53 }
         - { protocol: TCP, port: 53 }

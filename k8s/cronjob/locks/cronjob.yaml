@@ -86,8 +86,7 @@ spec:
         - ipBlock: { cidr: 169.254.170.23/32 }
         - ipBlock: { cidr: 'fd00:ec2::23/128' }
       ports: [{ protocol: TCP, port: 80 }]
-    - to:
-        - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: kube-system } }
-      ports:
+    # DNS is allowed to any address, because no selector matches a node-local cache.
+    - ports:
         - { protocol: UDP, port: 53 }
         - { protocol: TCP, port: 53 }
