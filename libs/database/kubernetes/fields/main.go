@@ -15,8 +15,8 @@ import (
 // The newest release comes first and takes precedence. Older releases add the removed kinds and fields that old snapshots contain.
 // 0.26 and 0.31 cover alpha versions that existed for only a release or two.
 var releases = []string{
-	"v0.37.1", "v0.36.3", "v0.35.6", "v0.34.9", "v0.33.13", "v0.32.13", "v0.31.14", "v0.30.14", "v0.28.15", "v0.26.15",
-	"v0.20.15", "v0.17.17",
+	"v0.38.0", "v0.37.1", "v0.36.3", "v0.35.6", "v0.34.9", "v0.33.13", "v0.32.13", "v0.31.14", "v0.30.14", "v0.28.15",
+	"v0.26.15", "v0.20.15", "v0.17.17",
 }
 
 const openshift = "v0.0.0-20260805215214-cfb63858e9d7"

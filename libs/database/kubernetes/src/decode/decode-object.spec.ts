@@ -27,7 +27,15 @@ const NEVER_IN_ETCD =
   /core\.v1\.(WatchEvent|PodStatusResult)|openshift\.io\.\S*\.(Scale|BinaryBuildRequestOptions|PodProxyOptions|DockerImage|UserOAuthAccessToken)$/;
 
 /** Fields that existed for a release or two and have since been removed. */
-const GONE = ['deviceClassName', 'selectors', 'workloadRef', 'resources', 'nodeAllocatableResourceMappings'];
+const GONE = [
+  'deviceClassName',
+  'selectors',
+  'workloadRef',
+  'resources',
+  'nodeAllocatableResourceMappings',
+  'nodeAllocatableResourceClaimStatuses',
+  'volumeHealth',
+];
 
 it('the decoder decodes every Kubernetes and OpenShift kind to the same JSON as Go', () => {
   const names = Object.keys(written).filter((name) => !NEVER_IN_ETCD.test(name));

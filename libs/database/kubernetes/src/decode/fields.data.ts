@@ -16,6 +16,7 @@ export const FIELDS = `
 @authentication.k8s.io/v1alpha1 authentication/v1alpha1
 @authentication.k8s.io/v1beta1 authentication/v1beta1
 @authorization.k8s.io/v1 authorization/v1
+@authorization.k8s.io/v1alpha1 authorization/v1alpha1
 @authorization.k8s.io/v1beta1 authorization/v1beta1
 @authorization.openshift.io/v1 openshift/authorization/v1
 @autoscaling/v1 autoscaling/v1
@@ -200,7 +201,8 @@ apps/v1.DaemonSetStatus 1currentNumberScheduled!:i 2numberMisscheduled!:i 3desir
 apps/v1.DaemonSetUpdateStrategy 1type 2rollingUpdate?:.RollingUpdateDaemonSet
 apps/v1.Deployment 1metadata:meta/v1.ObjectMeta 2spec:.DeploymentSpec 3status:.DeploymentStatus
 apps/v1.DeploymentCondition 1type! 2status! 6lastUpdateTime:t 7lastTransitionTime:t 4reason 5message
-apps/v1.DeploymentSpec 1replicas?:i 2selector?!:meta/v1.LabelSelector 3template!:core/v1.PodTemplateSpec 4strategy:.DeploymentStrategy 5minReadySeconds:i 6revisionHistoryLimit?:i 7paused:b 9progressDeadlineSeconds?:i
+apps/v1.DeploymentSchedulingConfiguration 1schedulingPolicy?:scheduling/v1.WorkloadPodGroupSchedulingPolicy 2schedulingConstraints?:scheduling/v1.WorkloadPodGroupSchedulingConstraints 3disruptionMode?:scheduling/v1.WorkloadPodGroupDisruptionMode 4resourceClaims*:scheduling/v1.WorkloadPodGroupResourceClaim
+apps/v1.DeploymentSpec 1replicas?:i 2selector?!:meta/v1.LabelSelector 3template!:core/v1.PodTemplateSpec 4strategy:.DeploymentStrategy 5minReadySeconds:i 6revisionHistoryLimit?:i 7paused:b 9progressDeadlineSeconds?:i 10scheduling?:.DeploymentSchedulingConfiguration
 apps/v1.DeploymentStatus 1observedGeneration:i 2replicas:i 3updatedReplicas:i 7readyReplicas:i 4availableReplicas:i 5unavailableReplicas:i 9terminatingReplicas?:i 6conditions*:.DeploymentCondition 8collisionCount?:i
 apps/v1.DeploymentStrategy 1type 2rollingUpdate?:.RollingUpdateDeployment
 apps/v1.ReplicaSet 1metadata:meta/v1.ObjectMeta 2spec:.ReplicaSetSpec 3status:.ReplicaSetStatus
@@ -221,7 +223,8 @@ apps/v1beta1.ControllerRevision 1metadata:meta/v1.ObjectMeta 2data!:r 3revision!
 apps/v1beta1.Deployment 1metadata:meta/v1.ObjectMeta 2spec:.DeploymentSpec 3status:.DeploymentStatus
 apps/v1beta1.DeploymentCondition 1type! 2status! 6lastUpdateTime:t 7lastTransitionTime:t 4reason 5message
 apps/v1beta1.DeploymentRollback 1name! 2updatedAnnotations% 3rollbackTo!:.RollbackConfig
-apps/v1beta1.DeploymentSpec 1replicas?:i 2selector?:meta/v1.LabelSelector 3template!:core/v1.PodTemplateSpec 4strategy:.DeploymentStrategy 5minReadySeconds:i 6revisionHistoryLimit?:i 7paused:b 8rollbackTo?:.RollbackConfig 9progressDeadlineSeconds?:i
+apps/v1beta1.DeploymentSchedulingConfiguration 1schedulingPolicy?:scheduling/v1.WorkloadPodGroupSchedulingPolicy 2schedulingConstraints?:scheduling/v1.WorkloadPodGroupSchedulingConstraints 3disruptionMode?:scheduling/v1.WorkloadPodGroupDisruptionMode 4resourceClaims*:scheduling/v1.WorkloadPodGroupResourceClaim
+apps/v1beta1.DeploymentSpec 1replicas?:i 2selector?:meta/v1.LabelSelector 3template!:core/v1.PodTemplateSpec 4strategy:.DeploymentStrategy 5minReadySeconds:i 6revisionHistoryLimit?:i 7paused:b 8rollbackTo?:.RollbackConfig 9progressDeadlineSeconds?:i 10scheduling?:.DeploymentSchedulingConfiguration
 apps/v1beta1.DeploymentStatus 1observedGeneration:i 2replicas:i 3updatedReplicas:i 7readyReplicas:i 4availableReplicas:i 5unavailableReplicas:i 9terminatingReplicas?:i 6conditions*:.DeploymentCondition 8collisionCount?:i
 apps/v1beta1.DeploymentStrategy 1type 2rollingUpdate?:.RollingUpdateDeployment
 apps/v1beta1.RollbackConfig 1revision:i
@@ -245,7 +248,8 @@ apps/v1beta2.DaemonSetStatus 1currentNumberScheduled!:i 2numberMisscheduled!:i 3
 apps/v1beta2.DaemonSetUpdateStrategy 1type 2rollingUpdate?:.RollingUpdateDaemonSet
 apps/v1beta2.Deployment 1metadata:meta/v1.ObjectMeta 2spec:.DeploymentSpec 3status:.DeploymentStatus
 apps/v1beta2.DeploymentCondition 1type! 2status! 6lastUpdateTime:t 7lastTransitionTime:t 4reason 5message
-apps/v1beta2.DeploymentSpec 1replicas?:i 2selector?!:meta/v1.LabelSelector 3template!:core/v1.PodTemplateSpec 4strategy:.DeploymentStrategy 5minReadySeconds:i 6revisionHistoryLimit?:i 7paused:b 9progressDeadlineSeconds?:i
+apps/v1beta2.DeploymentSchedulingConfiguration 1schedulingPolicy?:scheduling/v1.WorkloadPodGroupSchedulingPolicy 2schedulingConstraints?:scheduling/v1.WorkloadPodGroupSchedulingConstraints 3disruptionMode?:scheduling/v1.WorkloadPodGroupDisruptionMode 4resourceClaims*:scheduling/v1.WorkloadPodGroupResourceClaim
+apps/v1beta2.DeploymentSpec 1replicas?:i 2selector?!:meta/v1.LabelSelector 3template!:core/v1.PodTemplateSpec 4strategy:.DeploymentStrategy 5minReadySeconds:i 6revisionHistoryLimit?:i 7paused:b 9progressDeadlineSeconds?:i 10scheduling?:.DeploymentSchedulingConfiguration
 apps/v1beta2.DeploymentStatus 1observedGeneration:i 2replicas:i 3updatedReplicas:i 7readyReplicas:i 4availableReplicas:i 5unavailableReplicas:i 9terminatingReplicas?:i 6conditions*:.DeploymentCondition 8collisionCount?:i
 apps/v1beta2.DeploymentStrategy 1type 2rollingUpdate?:.RollingUpdateDeployment
 apps/v1beta2.ReplicaSet 1metadata:meta/v1.ObjectMeta 2spec:.ReplicaSetSpec 3status:.ReplicaSetStatus
@@ -293,22 +297,31 @@ authentication/v1beta1.TokenReview 1metadata:meta/v1.ObjectMeta 2spec!:.TokenRev
 authentication/v1beta1.TokenReviewSpec 1token 2audiences*
 authentication/v1beta1.TokenReviewStatus 1authenticated:b 2user:.UserInfo 4audiences* 3error
 authentication/v1beta1.UserInfo 1username 2uid 3groups* 4extra%:.ExtraValue
+authorization/v1.AuthorizationOptions 1handledDecisionTypes*!
+authorization/v1.Condition 1id! 2condition 3type 4description
+authorization/v1.ConditionsAwareDecision 1type! 2deny?:.UnconditionalDecision 3noOpinion?:.UnconditionalDecision 4allow?:.UnconditionalDecision 5conditionsMap?:.ConditionsMap 6union*:.NamedConditionsAwareDecision
+authorization/v1.ConditionsMap 1denyConditions*:.Condition 2noOpinionConditions*:.Condition 3allowConditions*:.Condition
 authorization/v1.ExtraValue 1*^
 authorization/v1.FieldSelectorAttributes 1rawSelector 2requirements*:meta/v1.FieldSelectorRequirement
 authorization/v1.LabelSelectorAttributes 1rawSelector 2requirements*:meta/v1.LabelSelectorRequirement
 authorization/v1.LocalSubjectAccessReview 1metadata:meta/v1.ObjectMeta 2spec!:.SubjectAccessReviewSpec 3status:.SubjectAccessReviewStatus
+authorization/v1.NamedConditionsAwareDecision 1authorizerName! 2decision!:.ConditionsAwareDecision
 authorization/v1.NonResourceAttributes 1path 2verb
 authorization/v1.NonResourceRule 1verbs*! 2nonResourceURLs*
 authorization/v1.ResourceAttributes 1namespace 2verb 3group 4version 5resource 6subresource 7name 8fieldSelector?:.FieldSelectorAttributes 9labelSelector?:.LabelSelectorAttributes
 authorization/v1.ResourceRule 1verbs*! 2apiGroups* 3resources* 4resourceNames*
 authorization/v1.SelfSubjectAccessReview 1metadata:meta/v1.ObjectMeta 2spec!:.SelfSubjectAccessReviewSpec 3status:.SubjectAccessReviewStatus
-authorization/v1.SelfSubjectAccessReviewSpec 1resourceAttributes?:.ResourceAttributes 2nonResourceAttributes?:.NonResourceAttributes
+authorization/v1.SelfSubjectAccessReviewSpec 1resourceAttributes?:.ResourceAttributes 2nonResourceAttributes?:.NonResourceAttributes 3authorizationOptions?:.AuthorizationOptions
 authorization/v1.SelfSubjectRulesReview 1metadata:meta/v1.ObjectMeta 2spec!:.SelfSubjectRulesReviewSpec 3status:.SubjectRulesReviewStatus
 authorization/v1.SelfSubjectRulesReviewSpec 1namespace
 authorization/v1.SubjectAccessReview 1metadata:meta/v1.ObjectMeta 2spec!:.SubjectAccessReviewSpec 3status:.SubjectAccessReviewStatus
-authorization/v1.SubjectAccessReviewSpec 1resourceAttributes?:.ResourceAttributes 2nonResourceAttributes?:.NonResourceAttributes 3user 4groups* 5extra%:.ExtraValue 6uid
-authorization/v1.SubjectAccessReviewStatus 1allowed!:b 4denied:b 2reason 3evaluationError
+authorization/v1.SubjectAccessReviewSpec 1resourceAttributes?:.ResourceAttributes 2nonResourceAttributes?:.NonResourceAttributes 3user 4groups* 5extra%:.ExtraValue 6uid 7authorizationOptions?:.AuthorizationOptions
+authorization/v1.SubjectAccessReviewStatus 1allowed!:b 4denied:b 2reason 3evaluationError 5conditionalDecision?:.ConditionsAwareDecision
 authorization/v1.SubjectRulesReviewStatus 1resourceRules*!:.ResourceRule 2nonResourceRules*!:.NonResourceRule 3incomplete!:b 4evaluationError
+authorization/v1.UnconditionalDecision 1reason 2evaluationError
+authorization/v1alpha1.AuthorizationConditionsRequest 1decision!:authorization/v1.ConditionsAwareDecision 2admissionRequest?:admission/v1.AdmissionRequest
+authorization/v1alpha1.AuthorizationConditionsResponse 1uid! 2decision!:authorization/v1.ConditionsAwareDecision
+authorization/v1alpha1.AuthorizationConditionsReview 1metadata:meta/v1.ObjectMeta 2request?:.AuthorizationConditionsRequest 3response?:.AuthorizationConditionsResponse
 authorization/v1beta1.ExtraValue 1*^
 authorization/v1beta1.LocalSubjectAccessReview 1metadata:meta/v1.ObjectMeta 2spec!:.SubjectAccessReviewSpec 3status:.SubjectAccessReviewStatus
 authorization/v1beta1.NonResourceAttributes 1path 2verb
@@ -398,14 +411,14 @@ batch/v1.CronJobSpec 1schedule! 8timeZone? 2startingDeadlineSeconds?:i 3concurre
 batch/v1.CronJobStatus 1active*:core/v1.ObjectReference 4lastScheduleTime?:t 5lastSuccessfulTime?:t
 batch/v1.Job 1metadata:meta/v1.ObjectMeta 2spec:.JobSpec 3status:.JobStatus
 batch/v1.JobCondition 1type! 2status! 3lastProbeTime:t 4lastTransitionTime:t 5reason 6message
-batch/v1.JobSchedulingConfiguration 1schedulingPolicy?:scheduling/v1alpha3.WorkloadPodGroupSchedulingPolicy 2schedulingConstraints?:scheduling/v1alpha3.WorkloadPodGroupSchedulingConstraints 3disruptionMode?:scheduling/v1alpha3.WorkloadPodGroupDisruptionMode 4resourceClaims*:scheduling/v1alpha3.WorkloadPodGroupResourceClaim
+batch/v1.JobSchedulingConfiguration 1schedulingPolicy?:scheduling/v1.WorkloadPodGroupSchedulingPolicy 2schedulingConstraints?:scheduling/v1.WorkloadPodGroupSchedulingConstraints 3disruptionMode?:scheduling/v1.WorkloadPodGroupDisruptionMode 4resourceClaims*:scheduling/v1.WorkloadPodGroupResourceClaim
 batch/v1.JobSpec 1parallelism?:i 2completions?:i 3activeDeadlineSeconds?:i 11podFailurePolicy?:.PodFailurePolicy 16successPolicy?:.SuccessPolicy 7backoffLimit?:i 12backoffLimitPerIndex?:i 13maxFailedIndexes?:i 4selector?:meta/v1.LabelSelector 5manualSelector?:b 6template!:core/v1.PodTemplateSpec 8ttlSecondsAfterFinished?:i 9completionMode? 10suspend?:b 14podReplacementPolicy? 15managedBy? 17scheduling?:.JobSchedulingConfiguration
 batch/v1.JobStatus 1conditions*:.JobCondition 2startTime?:t 3completionTime?:t 4active:i 5succeeded:i 6failed:i 11terminating?:i 7completedIndexes 10failedIndexes? 8uncountedTerminatedPods?:.UncountedTerminatedPods 9ready?:i
 batch/v1.JobTemplateSpec 1metadata:meta/v1.ObjectMeta 2spec:.JobSpec
 batch/v1.PodFailurePolicy 1rules*!:.PodFailurePolicyRule
 batch/v1.PodFailurePolicyOnExitCodesRequirement 1containerName? 2operator! 3values*!:i
 batch/v1.PodFailurePolicyOnPodConditionsPattern 1type! 2status!
-batch/v1.PodFailurePolicyRule 1action! 2onExitCodes?:.PodFailurePolicyOnExitCodesRequirement 3onPodConditions*:.PodFailurePolicyOnPodConditionsPattern
+batch/v1.PodFailurePolicyRule 1action! 2onExitCodes?:.PodFailurePolicyOnExitCodesRequirement 3onPodConditions*:.PodFailurePolicyOnPodConditionsPattern 4name?
 batch/v1.SuccessPolicy 1rules*!:.SuccessPolicyRule
 batch/v1.SuccessPolicyRule 1succeededIndexes? 2succeededCount?:i
 batch/v1.UncountedTerminatedPods 1succeeded* 2failed*
@@ -467,6 +480,7 @@ core/v1.CSIVolumeSource 1driver! 2readOnly?:b 3fsType? 4volumeAttributes% 5nodeP
 core/v1.Capabilities 1add* 2drop*
 core/v1.CephFSPersistentVolumeSource 1monitors*! 2path 3user 4secretFile 5secretRef?:.SecretReference 6readOnly:b
 core/v1.CephFSVolumeSource 1monitors*! 2path 3user 4secretFile 5secretRef?:.LocalObjectReference 6readOnly:b
+core/v1.CgroupOptions 1mountMode?
 core/v1.CinderPersistentVolumeSource 1volumeID! 2fsType 3readOnly:b 4secretRef?:.SecretReference
 core/v1.CinderVolumeSource 1volumeID! 2fsType 3readOnly:b 4secretRef?:.LocalObjectReference
 core/v1.ClaimSource 1resourceClaimName? 2resourceClaimTemplateName?
@@ -480,7 +494,7 @@ core/v1.ConfigMapKeySelector 1^!:.LocalObjectReference 2key! 3optional?:b
 core/v1.ConfigMapNodeConfigSource 1namespace! 2name! 3uid 4resourceVersion 5kubeletConfigKey!
 core/v1.ConfigMapProjection 1^!:.LocalObjectReference 2items*:.KeyToPath 4optional?:b
 core/v1.ConfigMapVolumeSource 1^!:.LocalObjectReference 2items*:.KeyToPath 3defaultMode?:i 4optional?:b 5defaultUser?:i
-core/v1.Container 1name! 2image 3command* 4args* 5workingDir 6ports*:.ContainerPort 19envFrom*:.EnvFromSource 7env*:.EnvVar 8resources:.ResourceRequirements 23resizePolicy*:.ContainerResizePolicy 24restartPolicy? 25restartPolicyRules*:.ContainerRestartRule 9volumeMounts*:.VolumeMount 21volumeDevices*:.VolumeDevice 10livenessProbe?:.Probe 11readinessProbe?:.Probe 22startupProbe?:.Probe 12lifecycle?:.Lifecycle 13terminationMessagePath 20terminationMessagePolicy 14imagePullPolicy 15securityContext?:.SecurityContext 16stdin:b 17stdinOnce:b 18tty:b
+core/v1.Container 1name! 2image 3command* 4args* 5workingDir 6ports*:.ContainerPort 19envFrom*:.EnvFromSource 7env*:.EnvVar 8resources:.ResourceRequirements 23resizePolicy*:.ContainerResizePolicy 24restartPolicy? 25restartPolicyRules*:.ContainerRestartRule 9volumeMounts*:.VolumeMount 21volumeDevices*:.VolumeDevice 10livenessProbe?:.Probe 11readinessProbe?:.Probe 22startupProbe?:.Probe 12lifecycle?:.Lifecycle 13terminationMessagePath 20terminationMessagePolicy 14imagePullPolicy 15securityContext?:.SecurityContext 26hostCgroupNamespace?:b 16stdin:b 17stdinOnce:b 18tty:b
 core/v1.ContainerExtendedResourceRequest 1containerName! 2resourceName! 3requestName!
 core/v1.ContainerImage 1names*! 2sizeBytes:i
 core/v1.ContainerPort 1name 2hostPort:i 3containerPort!:i 4protocol 5hostIP
@@ -506,7 +520,7 @@ core/v1.EnvFromSource 1prefix 2configMapRef?:.ConfigMapEnvSource 3secretRef?:.Se
 core/v1.EnvVar 1name! 2value 3valueFrom?:.EnvVarSource
 core/v1.EnvVarSource 1fieldRef?:.ObjectFieldSelector 2resourceFieldRef?:.ResourceFieldSelector 3configMapKeyRef?:.ConfigMapKeySelector 4secretKeyRef?:.SecretKeySelector 5fileKeyRef?:.FileKeySelector
 core/v1.EphemeralContainer 1^!:.EphemeralContainerCommon 2targetContainerName
-core/v1.EphemeralContainerCommon 1name! 2image 3command* 4args* 5workingDir 6ports*:.ContainerPort 19envFrom*:.EnvFromSource 7env*:.EnvVar 8resources:.ResourceRequirements 23resizePolicy*:.ContainerResizePolicy 24restartPolicy? 25restartPolicyRules*:.ContainerRestartRule 9volumeMounts*:.VolumeMount 21volumeDevices*:.VolumeDevice 10livenessProbe?:.Probe 11readinessProbe?:.Probe 22startupProbe?:.Probe 12lifecycle?:.Lifecycle 13terminationMessagePath 20terminationMessagePolicy 14imagePullPolicy 15securityContext?:.SecurityContext 16stdin:b 17stdinOnce:b 18tty:b
+core/v1.EphemeralContainerCommon 1name! 2image 3command* 4args* 5workingDir 6ports*:.ContainerPort 19envFrom*:.EnvFromSource 7env*:.EnvVar 8resources:.ResourceRequirements 23resizePolicy*:.ContainerResizePolicy 24restartPolicy? 25restartPolicyRules*:.ContainerRestartRule 9volumeMounts*:.VolumeMount 21volumeDevices*:.VolumeDevice 10livenessProbe?:.Probe 11readinessProbe?:.Probe 22startupProbe?:.Probe 12lifecycle?:.Lifecycle 13terminationMessagePath 20terminationMessagePolicy 14imagePullPolicy 15securityContext?:.SecurityContext 26hostCgroupNamespace?:b 16stdin:b 17stdinOnce:b 18tty:b
 core/v1.EphemeralContainers 1metadata:meta/v1.ObjectMeta 2ephemeralContainers*!:.EphemeralContainer
 core/v1.EphemeralVolumeSource 1volumeClaimTemplate?:.PersistentVolumeClaimTemplate 2readOnly-
 core/v1.Event 1metadata!:meta/v1.ObjectMeta 2involvedObject!:.ObjectReference 3reason 4message 5source:.EventSource 6firstTimestamp:t 7lastTimestamp:t 8count:i 9type 10eventTime:u 11series?:.EventSeries 12action 13related?:.ObjectReference 14reportingComponent! 15reportingInstance!
@@ -514,6 +528,7 @@ core/v1.EventSeries 1count:i 2lastObservedTime:u 3state-
 core/v1.EventSource 1component 2host
 core/v1.EvictionResponder 1name! 2priority?!:i
 core/v1.ExecAction 1command*
+core/v1.ExtraNodeAllocatableResource 1containerName! 2requests%:q 3limits%:q
 core/v1.FCVolumeSource 1targetWWNs* 2lun?:i 3fsType 4readOnly:b 5wwids*
 core/v1.FileKeySelector 1volumeName! 2path! 3key! 4optional?:b
 core/v1.FlexPersistentVolumeSource 1driver! 2fsType 3secretRef?:.SecretReference 4readOnly:b 5options%
@@ -565,7 +580,7 @@ core/v1.NodeFeatures 1supplementalGroupsPolicy?:b
 core/v1.NodePodPreemptionPolicy 1disableResizePreemption*
 core/v1.NodeProxyOptions 1path
 core/v1.NodeRuntimeHandler 1name! 2features?:.NodeRuntimeHandlerFeatures
-core/v1.NodeRuntimeHandlerFeatures 1recursiveReadOnlyMounts?:b 2userNamespaces?:b
+core/v1.NodeRuntimeHandlerFeatures 1recursiveReadOnlyMounts?:b 2userNamespaces?:b 3cgroupNamespaces?:b
 core/v1.NodeSelector 1nodeSelectorTerms*!:.NodeSelectorTerm
 core/v1.NodeSelectorRequirement 1key! 2operator! 3values*
 core/v1.NodeSelectorTerm 1matchExpressions*:.NodeSelectorRequirement 2matchFields*:.NodeSelectorRequirement
@@ -608,12 +623,13 @@ core/v1.PodResourceClaimStatus 1name! 2resourceClaimName?
 core/v1.PodSchedulingGate 1name!
 core/v1.PodSchedulingGroup 1podGroupName?
 core/v1.PodSecurityContext 1seLinuxOptions?:.SELinuxOptions 8windowsOptions?:.WindowsSecurityContextOptions 2runAsUser?:i 6runAsGroup?:i 3runAsNonRoot?:b 4supplementalGroups*:i 12supplementalGroupsPolicy? 5fsGroup?:i 7sysctls*:.Sysctl 9fsGroupChangePolicy? 10seccompProfile?:.SeccompProfile 11appArmorProfile?:.AppArmorProfile 13seLinuxChangePolicy?
-core/v1.PodSpec 1volumes*:.Volume 20initContainers*:.Container 2containers*!:.Container 34ephemeralContainers*:.EphemeralContainer 3restartPolicy 4terminationGracePeriodSeconds?:i 5activeDeadlineSeconds?:i 6dnsPolicy 7nodeSelector% 8serviceAccountName 9serviceAccount 21automountServiceAccountToken?:b 10nodeName 11hostNetwork:b 12hostPID:b 13hostIPC:b 27shareProcessNamespace?:b 14securityContext?:.PodSecurityContext 15imagePullSecrets*:.LocalObjectReference 16hostname 17subdomain 18affinity?:.Affinity 19schedulerName 22tolerations*:.Toleration 23hostAliases*:.HostAlias 24priorityClassName 25priority?:i 26dnsConfig?:.PodDNSConfig 28readinessGates*:.PodReadinessGate 29runtimeClassName? 30enableServiceLinks?:b 31preemptionPolicy? 32overhead%:q 33topologySpreadConstraints*:.TopologySpreadConstraint 35setHostnameAsFQDN?:b 36os?:.PodOS 37hostUsers?:b 38schedulingGates*:.PodSchedulingGate 39resourceClaims*:.PodResourceClaim 40resources?:.ResourceRequirements 41hostnameOverride? 43schedulingGroup?:.PodSchedulingGroup 44evictionResponders*:.EvictionResponder 42workloadRef-
-core/v1.PodStatus 17observedGeneration:i 1phase 2conditions*:.PodCondition 3message 4reason 11nominatedNodeName 5hostIP 16hostIPs*:.HostIP 6podIP 12podIPs*:.PodIP 7startTime?:t 10initContainerStatuses*:.ContainerStatus 8containerStatuses*:.ContainerStatus 9qosClass 13ephemeralContainerStatuses*:.ContainerStatus 14resize 15resourceClaimStatuses*:.PodResourceClaimStatus 18extendedResourceClaimStatus?:.PodExtendedResourceClaimStatus 19allocatedResources%:q 20resources?:.ResourceRequirements 21nodeAllocatableResourceClaimStatuses*:.NodeAllocatableResourceClaimStatus 22volumeHealth*:.PodVolumeHealth
+core/v1.PodSpec 1volumes*:.Volume 20initContainers*:.Container 2containers*!:.Container 34ephemeralContainers*:.EphemeralContainer 3restartPolicy 4terminationGracePeriodSeconds?:i 5activeDeadlineSeconds?:i 6dnsPolicy 7nodeSelector% 8serviceAccountName 9serviceAccount 21automountServiceAccountToken?:b 10nodeName 11hostNetwork:b 12hostPID:b 13hostIPC:b 27shareProcessNamespace?:b 14securityContext?:.PodSecurityContext 15imagePullSecrets*:.LocalObjectReference 16hostname 17subdomain 18affinity?:.Affinity 19schedulerName 22tolerations*:.Toleration 23hostAliases*:.HostAlias 24priorityClassName 25priority?:i 26dnsConfig?:.PodDNSConfig 28readinessGates*:.PodReadinessGate 29runtimeClassName? 30enableServiceLinks?:b 31preemptionPolicy? 32overhead%:q 33topologySpreadConstraints*:.TopologySpreadConstraint 35setHostnameAsFQDN?:b 36os?:.PodOS 37hostUsers?:b 38schedulingGates*:.PodSchedulingGate 39resourceClaims*:.PodResourceClaim 40resources?:.ResourceRequirements 41hostnameOverride? 43schedulingGroup?:.PodSchedulingGroup 44evictionResponders*:.EvictionResponder 45podNetwork? 42workloadRef-
+core/v1.PodStatus 17observedGeneration:i 1phase 2conditions*:.PodCondition 3message 4reason 11nominatedNodeName 5hostIP 16hostIPs*:.HostIP 6podIP 12podIPs*:.PodIP 7startTime?:t 10initContainerStatuses*:.ContainerStatus 8containerStatuses*:.ContainerStatus 9qosClass 13ephemeralContainerStatuses*:.ContainerStatus 14resize 15resourceClaimStatuses*:.PodResourceClaimStatus 18extendedResourceClaimStatus?:.PodExtendedResourceClaimStatus 19allocatedResources%:q 20resources?:.ResourceRequirements 24extraNodeAllocatableResources*:.ExtraNodeAllocatableResource 23volumeStatuses*:.PodVolumeStatus 21nodeAllocatableResourceClaimStatuses- 22volumeHealth-
 core/v1.PodStatusResult 1metadata:meta/v1.ObjectMeta 2status:.PodStatus
 core/v1.PodTemplate 1metadata:meta/v1.ObjectMeta 2template:.PodTemplateSpec
 core/v1.PodTemplateSpec 1metadata:meta/v1.ObjectMeta 2spec:.PodSpec
 core/v1.PodVolumeHealth 1name! 2healthConditions*:.VolumeHealthCondition 3lastTransitionTime:t
+core/v1.PodVolumeStatus 1name! 2healthStatus?:.VolumeHealthStatus 3hostPhase
 core/v1.PortStatus 1port!:i 2protocol! 3error?
 core/v1.PortworxVolumeSource 1volumeID! 2fsType 3readOnly:b
 core/v1.PreferredSchedulingTerm 1weight!:i 2preference!:.NodeSelectorTerm
@@ -641,14 +657,16 @@ core/v1.ScaleIOPersistentVolumeSource 1gateway! 2system! 3secretRef?!:.SecretRef
 core/v1.ScaleIOVolumeSource 1gateway! 2system! 3secretRef?!:.LocalObjectReference 4sslEnabled:b 5protectionDomain 6storagePool 7storageMode 8volumeName 9fsType 10readOnly:b
 core/v1.ScopeSelector 1matchExpressions*:.ScopedResourceSelectorRequirement
 core/v1.ScopedResourceSelectorRequirement 1scopeName! 2operator! 3values*
-core/v1.SeccompProfile 1type! 2localhostProfile?
+core/v1.SeccompProfile 1type! 2localhostProfile? 3oci?:.SecurityProfileOCI
 core/v1.Secret 1metadata:meta/v1.ObjectMeta 5immutable?:b 2data%:y 4stringData% 3type
 core/v1.SecretEnvSource 1^!:.LocalObjectReference 2optional?:b
 core/v1.SecretKeySelector 1^!:.LocalObjectReference 2key! 3optional?:b
 core/v1.SecretProjection 1^!:.LocalObjectReference 2items*:.KeyToPath 4optional?:b
 core/v1.SecretReference 1name 2namespace
 core/v1.SecretVolumeSource 1secretName 2items*:.KeyToPath 3defaultMode?:i 4optional?:b 5defaultUser?:i
-core/v1.SecurityContext 1capabilities?:.Capabilities 2privileged?:b 3seLinuxOptions?:.SELinuxOptions 10windowsOptions?:.WindowsSecurityContextOptions 4runAsUser?:i 8runAsGroup?:i 5runAsNonRoot?:b 6readOnlyRootFilesystem?:b 7allowPrivilegeEscalation?:b 9procMount? 11seccompProfile?:.SeccompProfile 12appArmorProfile?:.AppArmorProfile
+core/v1.SecurityContext 1capabilities?:.Capabilities 2privileged?:b 3seLinuxOptions?:.SELinuxOptions 10windowsOptions?:.WindowsSecurityContextOptions 4runAsUser?:i 8runAsGroup?:i 5runAsNonRoot?:b 6readOnlyRootFilesystem?:b 7allowPrivilegeEscalation?:b 9procMount? 11seccompProfile?:.SeccompProfile 12appArmorProfile?:.AppArmorProfile 13cgroupOptions?:.CgroupOptions
+core/v1.SecurityProfileOCI 1ref! 2baseProfile?:.SecurityProfileOCIBase
+core/v1.SecurityProfileOCIBase 1type! 2localhostProfile?
 core/v1.SerializedReference 1reference:.ObjectReference
 core/v1.Service 1metadata:meta/v1.ObjectMeta 2spec:.ServiceSpec 3status:.ServiceStatus
 core/v1.ServiceAccount 1metadata:meta/v1.ObjectMeta 2secrets*:.ObjectReference 3imagePullSecrets*:.LocalObjectReference 4automountServiceAccountToken?:b
@@ -718,7 +736,8 @@ extensions/v1beta1.DaemonSetUpdateStrategy 1type 2rollingUpdate?:.RollingUpdateD
 extensions/v1beta1.Deployment 1metadata:meta/v1.ObjectMeta 2spec:.DeploymentSpec 3status:.DeploymentStatus
 extensions/v1beta1.DeploymentCondition 1type! 2status! 6lastUpdateTime:t 7lastTransitionTime:t 4reason 5message
 extensions/v1beta1.DeploymentRollback 1name! 2updatedAnnotations% 3rollbackTo!:.RollbackConfig
-extensions/v1beta1.DeploymentSpec 1replicas?:i 2selector?:meta/v1.LabelSelector 3template!:core/v1.PodTemplateSpec 4strategy:.DeploymentStrategy 5minReadySeconds:i 6revisionHistoryLimit?:i 7paused:b 8rollbackTo?:.RollbackConfig 9progressDeadlineSeconds?:i
+extensions/v1beta1.DeploymentSchedulingConfiguration 1schedulingPolicy?:scheduling/v1.WorkloadPodGroupSchedulingPolicy 2schedulingConstraints?:scheduling/v1.WorkloadPodGroupSchedulingConstraints 3disruptionMode?:scheduling/v1.WorkloadPodGroupDisruptionMode 4resourceClaims*:scheduling/v1.WorkloadPodGroupResourceClaim
+extensions/v1beta1.DeploymentSpec 1replicas?:i 2selector?:meta/v1.LabelSelector 3template!:core/v1.PodTemplateSpec 4strategy:.DeploymentStrategy 5minReadySeconds:i 6revisionHistoryLimit?:i 7paused:b 8rollbackTo?:.RollbackConfig 9progressDeadlineSeconds?:i 10scheduling?:.DeploymentSchedulingConfiguration
 extensions/v1beta1.DeploymentStatus 1observedGeneration:i 2replicas:i 3updatedReplicas:i 7readyReplicas:i 4availableReplicas:i 5unavailableReplicas:i 9terminatingReplicas?:i 6conditions*:.DeploymentCondition 8collisionCount?:i
 extensions/v1beta1.DeploymentStrategy 1type 2rollingUpdate?:.RollingUpdateDeployment
 extensions/v1beta1.FSGroupStrategyOptions 1rule 2ranges*:.IDRange
@@ -1263,8 +1282,11 @@ resource/v1.CELDeviceSelector 1expression!
 resource/v1.CapacityRequestPolicy 1default?!:q 3validValues*:q 4validRange?:.CapacityRequestPolicyRange
 resource/v1.CapacityRequestPolicyRange 1min?:q 2max?:q 3step?:q
 resource/v1.CapacityRequirements 1requests%:q
-resource/v1.Counter 1value!:q
+resource/v1.Counter 1value!:q 2consumptionPolicy?:.CapacityRequestPolicy
+resource/v1.CounterRequirement 1value?:q 2valueFrom?:.CounterValueFrom
 resource/v1.CounterSet 1name! 2counters%:.Counter
+resource/v1.CounterSetConsumption 1counterSet! 2counters%!:q
+resource/v1.CounterValueFrom 1capacityName!
 resource/v1.Device 1name! 2attributes%:.DeviceAttribute 3capacity%:.DeviceCapacity 4consumesCounters*:.DeviceCounterConsumption 5nodeName? 6nodeSelector?:core/v1.NodeSelector 7allNodes?:b 8taints*:.DeviceTaint 9bindsToNode?:b 10bindingConditions* 11bindingFailureConditions* 12allowMultipleAllocations?:b 14nodeAllocatableResources%:.NodeAllocatableResource 13nodeAllocatableResourceMappings-
 resource/v1.DeviceAllocationConfiguration 1source! 2requests* 3^!:.DeviceConfiguration
 resource/v1.DeviceAllocationResult 1results*:.DeviceRequestAllocationResult 2config*:.DeviceAllocationConfiguration
@@ -1274,22 +1296,23 @@ resource/v1.DeviceClaim 1requests*!:.DeviceRequest 2constraints*:.DeviceConstrai
 resource/v1.DeviceClaimConfiguration 1requests* 2^!:.DeviceConfiguration
 resource/v1.DeviceClass 1metadata:meta/v1.ObjectMeta 2spec!:.DeviceClassSpec
 resource/v1.DeviceClassConfiguration 1^!:.DeviceConfiguration
-resource/v1.DeviceClassSpec 1selectors*:.DeviceSelector 2config*:.DeviceClassConfiguration 4extendedResourceName?
+resource/v1.DeviceClassSpec 1selectors*:.DeviceSelector 2config*:.DeviceClassConfiguration 4extendedResourceName? 5extendedResourceRequest?:.ExtendedResourceRequest
 resource/v1.DeviceConfiguration 1opaque?:.OpaqueDeviceConfiguration
 resource/v1.DeviceConstraint 1requests* 2matchAttribute? 3distinctAttribute?
-resource/v1.DeviceCounterConsumption 1counterSet! 2counters%:.Counter 3compatibilityGroups*
+resource/v1.DeviceCounterConsumption 1counterSet! 2counters%:.CounterRequirement 3compatibilityGroups*
 resource/v1.DeviceDerivedAttribute 1name! 2expression!
 resource/v1.DeviceRequest 1name! 2exactly?:.ExactDeviceRequest 3firstAvailable*:.DeviceSubRequest
-resource/v1.DeviceRequestAllocationResult 1request! 2driver! 3pool! 4device! 5adminAccess?:b 6tolerations*:.DeviceToleration 7bindingConditions* 8bindingFailureConditions* 9shareID? 10consumedCapacity%:q 11skipNodeOperations*
+resource/v1.DeviceRequestAllocationResult 1request! 2driver! 3pool! 4device! 5adminAccess?:b 6tolerations*:.DeviceToleration 7bindingConditions* 8bindingFailureConditions* 9shareID? 10consumedCapacity%:q 11skipNodeOperations* 12consumedCounters*:.CounterSetConsumption
 resource/v1.DeviceSelector 1cel?:.CELDeviceSelector
 resource/v1.DeviceSubRequest 1name! 2deviceClassName! 3selectors*:.DeviceSelector 4allocationMode 5count:i 6tolerations*:.DeviceToleration 7capacity?:.CapacityRequirements 8derivedAttributes*:.DeviceDerivedAttribute
 resource/v1.DeviceTaint 1key! 2value 3effect! 4timeAdded?:t
 resource/v1.DeviceTaintRule 1metadata:meta/v1.ObjectMeta 2spec!:.DeviceTaintRuleSpec 3status:.DeviceTaintRuleStatus
 resource/v1.DeviceTaintRuleSpec 1deviceSelector?:.DeviceTaintSelector 2taint:.DeviceTaint
 resource/v1.DeviceTaintRuleStatus 1conditions*:meta/v1.Condition
-resource/v1.DeviceTaintSelector 2driver? 3pool? 4device?
+resource/v1.DeviceTaintSelector 2driver? 3pool? 4device? 6all?:b
 resource/v1.DeviceToleration 1key 2operator 3value 4effect 5tolerationSeconds?:i
 resource/v1.ExactDeviceRequest 1deviceClassName! 2selectors*:.DeviceSelector 3allocationMode 4count:i 5adminAccess?:b 6tolerations*:.DeviceToleration 7capacity?:.CapacityRequirements 8derivedAttributes*:.DeviceDerivedAttribute
+resource/v1.ExtendedResourceRequest 1capacity?:.CapacityRequirements
 resource/v1.NetworkDeviceData 1interfaceName 2ips* 3hardwareAddress
 resource/v1.NodeAllocatableMapping 1capacityKey? 2capacityMultiplier?:q 3deviceMultiplier?:q
 resource/v1.NodeAllocatableOverhead 1perPod?:q 2perContainer?:q
@@ -1382,7 +1405,7 @@ resource/v1alpha3.DeviceTaint 1key! 2value 3effect! 4timeAdded?:t
 resource/v1alpha3.DeviceTaintRule 1metadata:meta/v1.ObjectMeta 2spec!:.DeviceTaintRuleSpec 3status:.DeviceTaintRuleStatus
 resource/v1alpha3.DeviceTaintRuleSpec 1deviceSelector?:.DeviceTaintSelector 2taint:.DeviceTaint
 resource/v1alpha3.DeviceTaintRuleStatus 1conditions*:meta/v1.Condition
-resource/v1alpha3.DeviceTaintSelector 2driver? 3pool? 4device? 1deviceClassName- 5selectors-
+resource/v1alpha3.DeviceTaintSelector 2driver? 3pool? 4device? 6all?:b 1deviceClassName- 5selectors-
 resource/v1alpha3.DeviceToleration 1key 2operator 3value 4effect 5tolerationSeconds?:i
 resource/v1alpha3.NetworkDeviceData 1interfaceName 2ips* 3hardwareAddress
 resource/v1alpha3.OpaqueDeviceConfiguration 1driver! 2parameters!:r
@@ -1413,8 +1436,11 @@ resource/v1beta1.CELDeviceSelector 1expression!
 resource/v1beta1.CapacityRequestPolicy 1default?!:q 3validValues*:q 4validRange?:.CapacityRequestPolicyRange
 resource/v1beta1.CapacityRequestPolicyRange 1min?:q 2max?:q 3step?:q
 resource/v1beta1.CapacityRequirements 1requests%:q
-resource/v1beta1.Counter 1value!:q
+resource/v1beta1.Counter 1value!:q 2consumptionPolicy?:.CapacityRequestPolicy
+resource/v1beta1.CounterRequirement 1value?:q 2valueFrom?:.CounterValueFrom
 resource/v1beta1.CounterSet 1name! 2counters%:.Counter
+resource/v1beta1.CounterSetConsumption 1counterSet! 2counters%!:q
+resource/v1beta1.CounterValueFrom 1capacityName!
 resource/v1beta1.Device 1name! 2basic?:.BasicDevice
 resource/v1beta1.DeviceAllocationConfiguration 1source! 2requests* 3^!:.DeviceConfiguration
 resource/v1beta1.DeviceAllocationResult 1results*:.DeviceRequestAllocationResult 2config*:.DeviceAllocationConfiguration
@@ -1424,17 +1450,18 @@ resource/v1beta1.DeviceClaim 1requests*!:.DeviceRequest 2constraints*:.DeviceCon
 resource/v1beta1.DeviceClaimConfiguration 1requests* 2^!:.DeviceConfiguration
 resource/v1beta1.DeviceClass 1metadata:meta/v1.ObjectMeta 2spec!:.DeviceClassSpec
 resource/v1beta1.DeviceClassConfiguration 1^!:.DeviceConfiguration
-resource/v1beta1.DeviceClassSpec 1selectors*:.DeviceSelector 2config*:.DeviceClassConfiguration 4extendedResourceName?
+resource/v1beta1.DeviceClassSpec 1selectors*:.DeviceSelector 2config*:.DeviceClassConfiguration 4extendedResourceName? 5extendedResourceRequest?:.ExtendedResourceRequest
 resource/v1beta1.DeviceConfiguration 1opaque?:.OpaqueDeviceConfiguration
 resource/v1beta1.DeviceConstraint 1requests* 2matchAttribute? 3distinctAttribute?
-resource/v1beta1.DeviceCounterConsumption 1counterSet! 2counters%:.Counter 3compatibilityGroups*
+resource/v1beta1.DeviceCounterConsumption 1counterSet! 2counters%:.CounterRequirement 3compatibilityGroups*
 resource/v1beta1.DeviceDerivedAttribute 1name! 2expression!
 resource/v1beta1.DeviceRequest 1name! 2deviceClassName! 3selectors*:.DeviceSelector 4allocationMode 5count:i 6adminAccess?:b 7firstAvailable*:.DeviceSubRequest 8tolerations*:.DeviceToleration 9capacity?:.CapacityRequirements 10derivedAttributes*:.DeviceDerivedAttribute
-resource/v1beta1.DeviceRequestAllocationResult 1request! 2driver! 3pool! 4device! 5adminAccess?:b 6tolerations*:.DeviceToleration 7bindingConditions* 8bindingFailureConditions* 9shareID? 10consumedCapacity%:q 11skipNodeOperations*
+resource/v1beta1.DeviceRequestAllocationResult 1request! 2driver! 3pool! 4device! 5adminAccess?:b 6tolerations*:.DeviceToleration 7bindingConditions* 8bindingFailureConditions* 9shareID? 10consumedCapacity%:q 11skipNodeOperations* 12consumedCounters*:.CounterSetConsumption
 resource/v1beta1.DeviceSelector 1cel?:.CELDeviceSelector
 resource/v1beta1.DeviceSubRequest 1name! 2deviceClassName! 3selectors*:.DeviceSelector 4allocationMode 5count:i 7tolerations*:.DeviceToleration 8capacity?:.CapacityRequirements 9derivedAttributes*:.DeviceDerivedAttribute
 resource/v1beta1.DeviceTaint 1key! 2value 3effect! 4timeAdded?:t
 resource/v1beta1.DeviceToleration 1key 2operator 3value 4effect 5tolerationSeconds?:i
+resource/v1beta1.ExtendedResourceRequest 1capacity?:.CapacityRequirements
 resource/v1beta1.NetworkDeviceData 1interfaceName 2ips* 3hardwareAddress
 resource/v1beta1.NodeAllocatableMapping 1capacityKey? 2capacityMultiplier?:q 3deviceMultiplier?:q
 resource/v1beta1.NodeAllocatableOverhead 1perPod?:q 2perContainer?:q
@@ -1456,8 +1483,11 @@ resource/v1beta2.CELDeviceSelector 1expression!
 resource/v1beta2.CapacityRequestPolicy 1default?!:q 3validValues*:q 4validRange?:.CapacityRequestPolicyRange
 resource/v1beta2.CapacityRequestPolicyRange 1min?:q 2max?:q 3step?:q
 resource/v1beta2.CapacityRequirements 1requests%:q
-resource/v1beta2.Counter 1value!:q
+resource/v1beta2.Counter 1value!:q 2consumptionPolicy?:.CapacityRequestPolicy
+resource/v1beta2.CounterRequirement 1value?:q 2valueFrom?:.CounterValueFrom
 resource/v1beta2.CounterSet 1name! 2counters%:.Counter
+resource/v1beta2.CounterSetConsumption 1counterSet! 2counters%!:q
+resource/v1beta2.CounterValueFrom 1capacityName!
 resource/v1beta2.Device 1name! 2attributes%:.DeviceAttribute 3capacity%:.DeviceCapacity 4consumesCounters*:.DeviceCounterConsumption 5nodeName? 6nodeSelector?:core/v1.NodeSelector 7allNodes?:b 8taints*:.DeviceTaint 9bindsToNode?:b 10bindingConditions* 11bindingFailureConditions* 12allowMultipleAllocations?:b 14nodeAllocatableResources%:.NodeAllocatableResource 13nodeAllocatableResourceMappings-
 resource/v1beta2.DeviceAllocationConfiguration 1source! 2requests* 3^!:.DeviceConfiguration
 resource/v1beta2.DeviceAllocationResult 1results*:.DeviceRequestAllocationResult 2config*:.DeviceAllocationConfiguration
@@ -1467,22 +1497,23 @@ resource/v1beta2.DeviceClaim 1requests*!:.DeviceRequest 2constraints*:.DeviceCon
 resource/v1beta2.DeviceClaimConfiguration 1requests* 2^!:.DeviceConfiguration
 resource/v1beta2.DeviceClass 1metadata:meta/v1.ObjectMeta 2spec!:.DeviceClassSpec
 resource/v1beta2.DeviceClassConfiguration 1^!:.DeviceConfiguration
-resource/v1beta2.DeviceClassSpec 1selectors*:.DeviceSelector 2config*:.DeviceClassConfiguration 4extendedResourceName?
+resource/v1beta2.DeviceClassSpec 1selectors*:.DeviceSelector 2config*:.DeviceClassConfiguration 4extendedResourceName? 5extendedResourceRequest?:.ExtendedResourceRequest
 resource/v1beta2.DeviceConfiguration 1opaque?:.OpaqueDeviceConfiguration
 resource/v1beta2.DeviceConstraint 1requests* 2matchAttribute? 3distinctAttribute?
-resource/v1beta2.DeviceCounterConsumption 1counterSet! 2counters%:.Counter 3compatibilityGroups*
+resource/v1beta2.DeviceCounterConsumption 1counterSet! 2counters%:.CounterRequirement 3compatibilityGroups*
 resource/v1beta2.DeviceDerivedAttribute 1name! 2expression!
 resource/v1beta2.DeviceRequest 1name! 2exactly?:.ExactDeviceRequest 3firstAvailable*:.DeviceSubRequest
-resource/v1beta2.DeviceRequestAllocationResult 1request! 2driver! 3pool! 4device! 5adminAccess?:b 6tolerations*:.DeviceToleration 7bindingConditions* 8bindingFailureConditions* 9shareID? 10consumedCapacity%:q 11skipNodeOperations*
+resource/v1beta2.DeviceRequestAllocationResult 1request! 2driver! 3pool! 4device! 5adminAccess?:b 6tolerations*:.DeviceToleration 7bindingConditions* 8bindingFailureConditions* 9shareID? 10consumedCapacity%:q 11skipNodeOperations* 12consumedCounters*:.CounterSetConsumption
 resource/v1beta2.DeviceSelector 1cel?:.CELDeviceSelector
 resource/v1beta2.DeviceSubRequest 1name! 2deviceClassName! 3selectors*:.DeviceSelector 4allocationMode 5count:i 6tolerations*:.DeviceToleration 7capacity?:.CapacityRequirements 8derivedAttributes*:.DeviceDerivedAttribute
 resource/v1beta2.DeviceTaint 1key! 2value 3effect! 4timeAdded?:t
 resource/v1beta2.DeviceTaintRule 1metadata:meta/v1.ObjectMeta 2spec!:.DeviceTaintRuleSpec 3status:.DeviceTaintRuleStatus
 resource/v1beta2.DeviceTaintRuleSpec 1deviceSelector?:.DeviceTaintSelector 2taint:.DeviceTaint
 resource/v1beta2.DeviceTaintRuleStatus 1conditions*:meta/v1.Condition
-resource/v1beta2.DeviceTaintSelector 2driver? 3pool? 4device?
+resource/v1beta2.DeviceTaintSelector 2driver? 3pool? 4device? 6all?:b
 resource/v1beta2.DeviceToleration 1key 2operator 3value 4effect 5tolerationSeconds?:i
 resource/v1beta2.ExactDeviceRequest 1deviceClassName! 2selectors*:.DeviceSelector 3allocationMode 4count:i 5adminAccess?:b 6tolerations*:.DeviceToleration 7capacity?:.CapacityRequirements 8derivedAttributes*:.DeviceDerivedAttribute
+resource/v1beta2.ExtendedResourceRequest 1capacity?:.CapacityRequirements
 resource/v1beta2.NetworkDeviceData 1interfaceName 2ips* 3hardwareAddress
 resource/v1beta2.NodeAllocatableMapping 1capacityKey? 2capacityMultiplier?:q 3deviceMultiplier?:q
 resource/v1beta2.NodeAllocatableOverhead 1perPod?:q 2perContainer?:q
@@ -1499,6 +1530,15 @@ resource/v1beta2.ResourcePool 1name! 2generation!:i 3resourceSliceCount!:i
 resource/v1beta2.ResourceSlice 1metadata:meta/v1.ObjectMeta 2spec!:.ResourceSliceSpec
 resource/v1beta2.ResourceSliceSpec 1driver! 2pool!:.ResourcePool 3nodeName? 4nodeSelector?:core/v1.NodeSelector 5allNodes?:b 6devices*:.Device 7perDeviceNodeSelection?:b 8sharedCounters*:.CounterSet 9partitionTypeAttribute? 10skipNodeOperations*
 scheduling/v1.PriorityClass 1metadata:meta/v1.ObjectMeta 2value!:i 3globalDefault:b 4description 5preemptionPolicy?
+scheduling/v1.WorkloadPodGroupAllDisruptionMode
+scheduling/v1.WorkloadPodGroupBasicSchedulingPolicy
+scheduling/v1.WorkloadPodGroupDisruptionMode 1single?:.WorkloadPodGroupSingleDisruptionMode 2all?:.WorkloadPodGroupAllDisruptionMode
+scheduling/v1.WorkloadPodGroupGangSchedulingPolicy 1minCount?:i
+scheduling/v1.WorkloadPodGroupResourceClaim 1name! 2resourceClaimName? 3resourceClaimTemplateName?
+scheduling/v1.WorkloadPodGroupSchedulingConstraints 1topology*:.WorkloadTopologyConstraint
+scheduling/v1.WorkloadPodGroupSchedulingPolicy 1basic?:.WorkloadPodGroupBasicSchedulingPolicy 2gang?:.WorkloadPodGroupGangSchedulingPolicy
+scheduling/v1.WorkloadPodGroupSingleDisruptionMode
+scheduling/v1.WorkloadTopologyConstraint 1key!
 scheduling/v1alpha1.BasicSchedulingPolicy
 scheduling/v1alpha1.GangSchedulingPolicy 1minCount!:i
 scheduling/v1alpha1.PodGroup 1name! 3policy!:.PodGroupPolicy
@@ -1566,8 +1606,11 @@ scheduling/v1beta1.BasicSchedulingPolicy
 scheduling/v1beta1.CompositeBasicSchedulingPolicy
 scheduling/v1beta1.CompositeDisruptionMode 1single?:.SingleCompositeDisruptionMode 2all?:.AllCompositeDisruptionMode
 scheduling/v1beta1.CompositeGangSchedulingPolicy 1minGroupCount!:i
+scheduling/v1beta1.CompositePodGroup 1metadata:meta/v1.ObjectMeta 2spec!:.CompositePodGroupSpec 3status:.CompositePodGroupStatus
 scheduling/v1beta1.CompositePodGroupSchedulingConstraints 1topology*:.TopologyConstraint
 scheduling/v1beta1.CompositePodGroupSchedulingPolicy 1basic?:.CompositeBasicSchedulingPolicy 2gang?:.CompositeGangSchedulingPolicy
+scheduling/v1beta1.CompositePodGroupSpec 1parentCompositePodGroupName? 2workloadRef?!:.WorkloadReference 3schedulingPolicy!:.CompositePodGroupSchedulingPolicy 4schedulingConstraints?:.CompositePodGroupSchedulingConstraints 5disruptionMode?:.CompositeDisruptionMode 6priorityClassName 7priority?:i 8preemptionPolicy?
+scheduling/v1beta1.CompositePodGroupStatus 1conditions*:meta/v1.Condition
 scheduling/v1beta1.CompositePodGroupTemplate 1name! 2schedulingPolicy!:.CompositePodGroupSchedulingPolicy 3schedulingConstraints?:.CompositePodGroupSchedulingConstraints 4disruptionMode?:.CompositeDisruptionMode 5priorityClassName 6priority?:i 7preemptionPolicy? 8podGroupTemplates*:.PodGroupTemplate 9compositePodGroupTemplates*:.CompositePodGroupTemplate
 scheduling/v1beta1.DisruptionMode 1single?:.SingleDisruptionMode 2all?:.AllDisruptionMode
 scheduling/v1beta1.GangSchedulingPolicy 1minCount!:i
@@ -1593,7 +1636,8 @@ storage/v1.CSIDriver 1metadata:meta/v1.ObjectMeta 2spec!:.CSIDriverSpec
 storage/v1.CSIDriverSpec 1attachRequired?:b 2podInfoOnMount?:b 3volumeLifecycleModes* 4storageCapacity?:b 5fsGroupPolicy? 6tokenRequests*:.TokenRequest 7requiresRepublish?:b 8seLinuxMount?:b 9nodeAllocatableUpdatePeriodSeconds?:i 10serviceAccountTokenInSecrets?:b 11preventPodSchedulingIfMissing?:b
 storage/v1.CSINode 1metadata:meta/v1.ObjectMeta 2spec!:.CSINodeSpec 3status:.CSINodeStatus
 storage/v1.CSINodeDriver 1name! 2nodeID! 3topologyKeys*! 4allocatable?:.VolumeNodeResources
-storage/v1.CSINodeSpec 1drivers*!:.CSINodeDriver
+storage/v1.CSINodeDriverRegistration 1name! 2nodeID!
+storage/v1.CSINodeSpec 1drivers*!:.CSINodeDriver 2driverRegistrations*:.CSINodeDriverRegistration
 storage/v1.CSINodeStatus 1storageHealth*:.StorageHealth
 storage/v1.CSIStorageCapacity 1metadata:meta/v1.ObjectMeta 2nodeTopology?:meta/v1.LabelSelector 3storageClassName! 4capacity?:q 5maximumVolumeSize?:q
 storage/v1.StorageClass 1metadata:meta/v1.ObjectMeta 2provisioner! 3parameters% 4reclaimPolicy? 5mountOptions* 6allowVolumeExpansion?:b 7volumeBindingMode? 8allowedTopologies*:core/v1.TopologySelectorTerm
@@ -1618,7 +1662,8 @@ storage/v1beta1.CSIDriver 1metadata:meta/v1.ObjectMeta 2spec!:.CSIDriverSpec
 storage/v1beta1.CSIDriverSpec 1attachRequired?:b 2podInfoOnMount?:b 3volumeLifecycleModes* 4storageCapacity?:b 5fsGroupPolicy? 6tokenRequests*:.TokenRequest 7requiresRepublish?:b 8seLinuxMount?:b 9nodeAllocatableUpdatePeriodSeconds?:i 10serviceAccountTokenInSecrets?:b 11preventPodSchedulingIfMissing?:b
 storage/v1beta1.CSINode 1metadata:meta/v1.ObjectMeta 2spec!:.CSINodeSpec 3status:.CSINodeStatus
 storage/v1beta1.CSINodeDriver 1name! 2nodeID! 3topologyKeys*! 4allocatable?:.VolumeNodeResources
-storage/v1beta1.CSINodeSpec 1drivers*!:.CSINodeDriver
+storage/v1beta1.CSINodeDriverRegistration 1name! 2nodeID!
+storage/v1beta1.CSINodeSpec 1drivers*!:.CSINodeDriver 2driverRegistrations*:.CSINodeDriverRegistration
 storage/v1beta1.CSINodeStatus 1storageHealth*:.StorageHealth
 storage/v1beta1.CSIStorageCapacity 1metadata:meta/v1.ObjectMeta 2nodeTopology?:meta/v1.LabelSelector 3storageClassName! 4capacity?:q 5maximumVolumeSize?:q
 storage/v1beta1.StorageClass 1metadata:meta/v1.ObjectMeta 2provisioner! 3parameters% 4reclaimPolicy? 5mountOptions* 6allowVolumeExpansion?:b 7volumeBindingMode? 8allowedTopologies*:core/v1.TopologySelectorTerm
