@@ -15,6 +15,8 @@ ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.4
 # A snapshot of another release gets that release's programs, such as etcdutl-3.7. The server of 3.4 is left out, because it
 # does not support arm64. The default etcd drills its snapshots.
 ARG ETCD_3_4_IMAGE=quay.io/coreos/etcd:v3.4.37
+# Unlike later releases, 3.4 has a separate tag for each architecture.
+ARG ETCD_3_4_ARM64_IMAGE=quay.io/coreos/etcd:v3.4.37-arm64
 ARG ETCD_3_5_IMAGE=quay.io/coreos/etcd:v3.5.21
 ARG ETCD_3_7_IMAGE=quay.io/coreos/etcd:v3.7.3
 
@@ -154,7 +156,9 @@ FROM service AS follower
 ENTRYPOINT ["node", "apps/follower/dist/main.js"]
 
 FROM ${ETCD_IMAGE} AS etcd
-FROM ${ETCD_3_4_IMAGE} AS etcd-3.4
+FROM ${ETCD_3_4_IMAGE} AS etcd-3.4-amd64
+FROM ${ETCD_3_4_ARM64_IMAGE} AS etcd-3.4-arm64
+FROM etcd-3.4-${TARGETARCH:-amd64} AS etcd-3.4
 FROM ${ETCD_3_5_IMAGE} AS etcd-3.5
 FROM ${ETCD_3_7_IMAGE} AS etcd-3.7
 

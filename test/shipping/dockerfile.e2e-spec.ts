@@ -70,6 +70,14 @@ describe('the Dockerfile', () => {
     );
   });
 
+  it.each([
+    ['amd64', /:v3\.4\.\d+$/],
+    ['arm64', /:v3\.4\.\d+-arm64$/],
+  ])('takes etcdctl 3.4 for %s from the image of that architecture', (architecture, tag) => {
+    const findBase = (stage: string): string => stages(architecture).find(({ name }) => name === stage)!.base;
+    expect(globalArgument(findBase(findBase('etcd-3.4')).replaceAll(/[${}]/g, ''))).toMatch(tag);
+  });
+
   it('builds with `npm run build`', () => {
     const build = all
       .find(({ name }) => name === 'build')!

@@ -14,12 +14,13 @@ export interface Step {
   readonly argument: string;
 }
 
-/** The stages of the Dockerfile in their order. */
-export function stages(): Stage[] {
+/** The stages of the Dockerfile in their order, for a target architecture. */
+export function stages(architecture = 'amd64'): Stage[] {
   const found: { name: string; base: string; steps: Step[] }[] = [];
   for (const step of DockerfileParser.parse(text('Dockerfile')).getInstructions().map(parseStep)) {
     const [, base = '', name = ''] = /^(\S+)(?:\s+AS\s+(\S+))?$/i.exec(step.argument) ?? [];
-    if (step.instruction === 'FROM') found.push({ name, base, steps: [] });
+    if (step.instruction === 'FROM')
+      found.push({ name, base: base.replace('${TARGETARCH:-amd64}', architecture), steps: [] });
     else found.at(-1)?.steps.push(step);
   }
   return found;

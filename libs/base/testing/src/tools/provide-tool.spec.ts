@@ -9,7 +9,7 @@ import { crc32, gzipSync, zstdCompressSync } from 'node:zlib';
 import { run } from '../run.ts';
 import { findProgram } from './needs.ts';
 import { type ProvidedTool, provideTool } from './provide-tool.ts';
-import { type ToolSource } from './tool-table.ts';
+import { type ToolRow, type ToolSource, TOOLS } from './tool-table.ts';
 
 const SCRIPT = '#!/bin/sh\necho started\n';
 const originalEnv = { ...process.env };
@@ -122,6 +122,15 @@ describe('a machine without a package manager', () => {
       /^helm is not available: \S+ could not be downloaded \(HTTP status 404\)\. Put it on PATH\.$/,
     );
   });
+});
+
+it('a pinned download is preferred to a Go build, which takes minutes', () => {
+  const orders = Object.values<ToolRow>(TOOLS)
+    .map(({ sources }) =>
+      sources.map(({ kind }) => kind).filter((kind) => kind === 'go' || kind === 'download'),
+    )
+    .filter((kinds) => kinds.length === 2);
+  expect(new Set(orders.map(String))).toEqual(new Set(['download,go']));
 });
 
 describe('the quickstart', () => {

@@ -1,7 +1,8 @@
+import { existsSync } from 'node:fs';
 import { access, constants } from 'node:fs/promises';
 import path from 'node:path';
 import { run } from '../run.ts';
-import { buildIntoCacheIfMissing } from './cache-folder.ts';
+import { buildIntoCacheIfMissing, getToolCacheFolder } from './cache-folder.ts';
 import { findProgram } from './needs.ts';
 import { createRecipe } from './recipes.ts';
 import { type ToolName, type ToolRow, type ToolSource, TOOLS } from './tool-table.ts';
@@ -27,23 +28,34 @@ export async function provideTool(
   toolDefinition: ToolRow = TOOLS[name],
 ): Promise<ProvidedTool> {
   const failures: unknown[] = [];
+  let downloadFailure: unknown;
   for (const source of toolDefinition.sources) {
     try {
+      if (source.kind === 'download' && (await hasGoBuild(name, toolDefinition))) continue;
       const providedTool = await provideToolFromSource(name, toolDefinition, source, log);
       if (providedTool === undefined) continue;
       log(`${name}: ${providedTool.origin}`);
       return providedTool;
     } catch (error) {
       failures.push(error);
+      if (source.kind === 'download') downloadFailure = error;
     }
   }
-  // The last source has the fewest prerequisites, so its failure is the one that a user can act on.
-  const lastFailure = failures.at(-1);
+  // A download, or else the last source, has the fewest prerequisites, so its failure is the one that a user can act on.
+  const failure = downloadFailure ?? failures.at(-1);
   throw new ToolUnavailableError(
-    lastFailure instanceof Error ? lastFailure.message.split('\n')[0]! : 'no suitable version is on PATH',
+    failure instanceof Error ? failure.message.split('\n')[0]! : 'no suitable version is on PATH',
     { name, advice: toolDefinition.howToGetIt },
     new AggregateError(failures),
   );
+}
+
+/** A machine on which the download has failed keeps its Go build, and does not wait for the network each time. */
+async function hasGoBuild(name: ToolName, toolDefinition: ToolRow): Promise<boolean> {
+  const source = toolDefinition.sources.find(({ kind }) => kind === 'go');
+  if (source === undefined) return false;
+  const { key } = await createRecipe(toolDefinition, source);
+  return existsSync(path.join(getToolCacheFolder(), `${name}-${key}`));
 }
 
 /** Whether a tool is on PATH in the required version. Nothing is fetched. */

@@ -76,12 +76,12 @@ export const TOOLS = {
   },
   'etcd-3.5': {
     programs: ['etcd', 'etcdctl', 'etcdutl'],
-    sources: [etcdOnPath('3.5'), etcdFromDebian('trixie'), etcdFromGo('3.5'), ETCD_3_5_RELEASE],
+    sources: [etcdOnPath('3.5'), etcdFromDebian('trixie'), ETCD_3_5_RELEASE, etcdFromGo('3.5')],
     howToGetIt: 'Put etcd, etcdctl and etcdutl 3.5 on PATH.',
   },
   'etcd-3.6': {
     programs: ['etcd', 'etcdctl', 'etcdutl'],
-    sources: [etcdOnPath('3.6'), etcdFromGo('3.6'), ETCD_3_6_RELEASE],
+    sources: [etcdOnPath('3.6'), ETCD_3_6_RELEASE, etcdFromGo('3.6')],
     howToGetIt: 'Put etcd, etcdctl and etcdutl 3.6 on PATH.',
   },
   'etcd-3.7': {
@@ -171,8 +171,8 @@ export const TOOLS = {
     sources: [
       { kind: 'path', version: { args: ['version', '--short'], pattern: /^v3\.(1[4-9]|[2-9]\d)\./ } },
       { kind: 'conda', package: 'kubernetes-helm=3.19.0' },
-      { kind: 'go', folder: getVersionPinFolder('helm'), packages: { helm: 'helm.sh/helm/v3/cmd/helm' } },
       HELM_RELEASE,
+      { kind: 'go', folder: getVersionPinFolder('helm'), packages: { helm: 'helm.sh/helm/v3/cmd/helm' } },
     ],
     howToGetIt: 'Put helm 3.14 or a later 3 on PATH, or install micromamba or Go.',
   },
@@ -307,8 +307,8 @@ export const TOOLS = {
     sources: [
       { kind: 'path', version: { args: ['--version'], pattern: /RELEASE\.20(2[5-9]|[3-9]\d)-/ } },
       { kind: 'conda', package: 'minio-server=2025.01.20.14.49.07' },
-      { kind: 'go', folder: getVersionPinFolder('minio'), packages: { minio: 'github.com/minio/minio' } },
       MINIO_PACKAGE,
+      { kind: 'go', folder: getVersionPinFolder('minio'), packages: { minio: 'github.com/minio/minio' } },
     ],
     howToGetIt: 'Put minio of 2025 or later on PATH, or install micromamba or Go.',
   },
