@@ -96,7 +96,9 @@ await describeWith(requireEtcd(), '--time', () => {
   });
 
   it('is refused with advice if the revision cannot be determined', async () => {
-    expect(await valueAt('latest', after(-30))).toMatch(/etcd had compacted everything before/);
+    expect(await valueAt('latest', after(-30))).toMatch(
+      new RegExp(`etcd had compacted everything before.*\\n.*The oldest snapshot is ${first.snapshot}`),
+    );
     expect(await valueAt(first.snapshot, '0s ago')).toMatch(
       /was taken before that time.*\n.*name it instead/,
     );

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 import { buildConfiguredStorageOptions, loadConfiguration } from '@etcd-kloset/platform';
-import { openStorageWithRetry } from '@etcd-kloset/storage';
+import { openStorageWithRetry, withRetryWarnings } from '@etcd-kloset/storage';
 import { InstallerError } from './errors.ts';
 import { initializeStore } from './initialize-store.ts';
 import { type SecretData, type Secrets } from './secrets-client.ts';
@@ -65,7 +65,7 @@ export async function ensureSecretsAndStore(
   const storage = await openStorageWithRetry(
     storeConfig.url,
     { ...buildConfiguredStorageOptions(storeConfig), create: true },
-    { giveUpAfterMs: RETRY_TIMEOUT_MS, onRetry: ({ error }) => log(`${error.message} Trying again.`) },
+    withRetryWarnings({ giveUpAfterMs: RETRY_TIMEOUT_MS }, log),
   );
   try {
     await initializeStore(storage, secrets, {

@@ -45,8 +45,9 @@ beforeAll(async () => {
   await writeEtcdFile(file(SNAPSHOT), writes);
 });
 
-it('init stops retrying at a closed S3 port and reports the cause', async () => {
-  const url = `s3://bucket/store?endpoint=http://127.0.0.1:${(await reserveFreePorts(1))[0]!}`;
+it('init stops retrying at a closed S3 port and warns once, with the address', async () => {
+  const address = `127.0.0.1:${(await reserveFreePorts(1))[0]!}`;
+  const url = `s3://bucket/store?endpoint=http://${address}`;
   const keys = {
     AWS_ACCESS_KEY_ID: 'id',
     AWS_SECRET_ACCESS_KEY: 'secret',
@@ -57,9 +58,9 @@ it('init stops retrying at a closed S3 port and reports the cause', async () => 
     code: 1,
     stderr: expect.stringContaining('refuses connections') as string,
   });
-  // The announced pauses fit into the retry timeout of 5 s, apart from their rounding.
-  const pauses = [...stderr.matchAll(/Trying again in ([\d.]+) s/g)].map(([, seconds]) => Number(seconds));
-  expect(pauses.reduce((sum, pause) => sum + pause, 0)).toBeLessThan(6);
+  expect(stderr.split('\n').filter((line) => line.includes('Trying again for up to 5.0 s'))).toEqual([
+    expect.stringContaining(address),
+  ]);
 });
 
 interface CommandOptions {

@@ -1,6 +1,6 @@
 import {
   openStorageWithRetry,
-  type RetryPolicy,
+  withRetryWarnings,
   describeEndpointOverride,
   type Storage,
   type StorageServer,
@@ -40,15 +40,10 @@ export async function withStoragePromise<T>(
   { report, signal, create: createsMissingFolder = false, retryTimeoutMs }: Omit<StorageOptions, 'asOf'>,
   work: (opening: Promise<Storage>) => Promise<T>,
 ): Promise<T> {
-  const retryPolicy: RetryPolicy = {
-    signal,
-    ...(retryTimeoutMs !== undefined && { giveUpAfterMs: retryTimeoutMs }),
-    onRetry: ({ error, tries, pauseMs }) => {
-      // The first failure is not reported, because a single failure is normal, for example when a server closes an idle
-      // connection.
-      if (tries > 1) report.warn(`${error.message} Trying again in ${(pauseMs / 1000).toFixed(1)} s.`);
-    },
-  };
+  const retryPolicy = withRetryWarnings(
+    { signal, ...(retryTimeoutMs !== undefined && { giveUpAfterMs: retryTimeoutMs }) },
+    report.warn,
+  );
   const abortController = new AbortController();
   const storagePromise = openStorageWithRetry(
     url,

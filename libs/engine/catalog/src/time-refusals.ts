@@ -61,6 +61,10 @@ export async function buildUnrestorableTimeError(
       `${requestedTime} cannot be restored, because the clocks disagreed: snapshot ${misdatedSnapshot.id} was taken at ${new Date(getObservationTimeMs(misdatedSnapshot)).toISOString()} by the store's clock, but at ${misdatedSnapshot.time} by its host's clock`,
       `If the store's clock was right, name snapshot ${misdatedSnapshot.id} without a time.`,
     );
+  const oldestSnapshot = findOldestSnapshotIfAfterTime(unresolved);
+  const oldestSnapshotAdvice =
+    oldestSnapshot &&
+    `The oldest snapshot is ${oldestSnapshot.id} of ${oldestSnapshot.time}: name it instead, without a time.`;
   if (oldestRenewal !== undefined) {
     const oldestRenewalTimeText = oldestRenewal.toISOString();
     const advice =
@@ -70,10 +74,16 @@ export async function buildUnrestorableTimeError(
     return buildRefusalError(
       'moment.compacted',
       `snapshot ${snapshotAfterTime!.id} holds nothing that old: etcd had compacted everything before ${oldestRenewalTimeText}`,
-      advice,
+      `${oldestSnapshotAdvice ?? ''} ${advice}`.trim(),
       { from: oldestRenewalTimeText },
     );
   }
+  if (oldestSnapshotAdvice !== undefined)
+    return buildRefusalError(
+      'moment.no-times',
+      `${requestedTime} is before the oldest restore point of ${summary.cluster} with a known time`,
+      `${oldestSnapshotAdvice} If it holds earlier revisions, select one with --revision N: \`etcd-kloset get KEY --all-versions\` lists those of a key.`,
+    );
   if (snapshotAfterTime !== undefined) {
     const hasChangeLog =
       history.segments.length > 0 ||
@@ -106,6 +116,21 @@ export async function buildUnrestorableTimeError(
         advice,
       )
     : buildRefusalError('moment.none', `no snapshot or change was stored since ${requestedTime}`, advice);
+}
+
+/** Returns the oldest intact snapshot, if the store has nothing from before the requested time. */
+function findOldestSnapshotIfAfterTime({
+  history,
+  time,
+  lastKnownState,
+  damagedIds,
+}: UnresolvedTime): SnapshotSummary | undefined {
+  const snapshots = history.timelines
+    .flatMap((timeline) => timeline.snapshots)
+    .toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
+  const isBeforeAll =
+    lastKnownState === undefined && snapshots.every((each) => Date.parse(each.time) > +time);
+  return isBeforeAll ? snapshots.find(({ id }) => !damagedIds.has(id)) : undefined;
 }
 
 function describeChangeLogDamageAtTime({

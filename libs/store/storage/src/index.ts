@@ -31,6 +31,7 @@ export {
 export { StorageError, type StorageErrorCode, isStorageError } from './storage-error.ts';
 export { openStorage, openStorageWithRetry, withExplicitEndpoint } from './open-storage.ts';
 export { recogniseOtherToolAddress } from './other-tool-addresses.ts';
+export { withRetryWarnings } from './retry-warnings.ts';
 export { getHomeFolder } from './home-folder.ts';
 export { toPortableAddress, redactUrl, describeEndpointOverride } from './addresses.ts';
 export {

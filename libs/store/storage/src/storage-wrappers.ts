@@ -270,6 +270,8 @@ export function withRetry(storage: Storage, policy: RetryPolicy = {}): Storage {
   }
 }
 
+export const DEFAULT_RETRY_TIMEOUT_MS = 300_000;
+
 export interface RetryPolicy {
   /** The upper bound of the first pause, in milliseconds. It doubles after each failure. Default: 200. */
   readonly firstPauseMs?: number;
@@ -312,7 +314,7 @@ type Retrying = <T>(
 export function createRetryRunner({
   firstPauseMs = 200,
   longestPauseMs = 30_000,
-  giveUpAfterMs = 300_000,
+  giveUpAfterMs = DEFAULT_RETRY_TIMEOUT_MS,
   signal: policySignal,
   onRetry,
   random = Math.random,

@@ -131,6 +131,16 @@ const descriptionsByErrorCode: Readonly<Record<string, ErrorDescription>> = {
   EINTR: { ...busy, problem: 'the call was interrupted' },
 };
 
+const SFTP_DENIED =
+  'Check that the SFTP user may write to this path. If the server confines the user to a folder (chroot), as a NAS does, give the path inside that folder.';
+
+/** The advice for a local disk names commands and limits of this machine, which do not apply to an SFTP server. */
+const sftpAdviceByErrorCode: Readonly<Record<string, string>> = {
+  EACCES: SFTP_DENIED,
+  EPERM: SFTP_DENIED,
+  EROFS: SFTP_DENIED,
+};
+
 /**
  * Converts a system error into a `StorageError`. Storage errors, aborts and programming errors are returned
  * unchanged.
@@ -144,5 +154,12 @@ export function translateSystemError(error: unknown, operation: string, url: str
     ...ioFailure,
     problem: `the file system answered ${errorCode}`,
   };
-  return operationError(description, operation, url, { system: errorCode }, error);
+  const sftpAdvice = url.startsWith('sftp:') ? sftpAdviceByErrorCode[errorCode] : undefined;
+  return operationError(
+    { ...description, advice: sftpAdvice ?? description.advice },
+    operation,
+    url,
+    { system: errorCode },
+    error,
+  );
 }

@@ -227,6 +227,7 @@ await describeWith(requireSshd(), 'a store on OpenSSH', (program) => {
     await expect(closed.put('x', Buffer.from('x'))).rejects.toMatchObject({
       code: 'storage.denied',
       message: expect.stringContaining('permission') as unknown,
+      advice: expect.stringContaining('chroot') as unknown,
     });
   });
 
