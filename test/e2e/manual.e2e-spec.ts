@@ -187,7 +187,7 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
 
   it('import a file', async () => {
     await etcd.etcdctl(['snapshot', 'save', path.join(folder, 'etcd-20250601-020000.db')]);
-    await expectOnPage('import', 'import', 'import etcd-20250601-020000.db --cluster legacy');
+    await expectOnPage('import', 'import', 'import etcd-20250601-020000.db --time-zone UTC --cluster legacy');
   });
 
   it('rotate the keys', async () => {

@@ -5,6 +5,7 @@ import {
   mkdtempSync,
   readFileSync,
   rmSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -138,12 +139,79 @@ await describeWith(requireEtcd(), 'importing files of a real etcd', (tools: Etcd
     expect(latest.snapshot).toBe(whole.snapshot);
   });
 
+  it("dates a cron job's files by their modification times, asks for the zone of copies, and ends with a summary", async () => {
+    mkdirSync(at('cron'));
+    const files = ['etcd-2026-05-01-1000.db', 'etcd-2026-05-01-1100.db'].map((name) => at(`cron/${name}`));
+    copyFileSync(at('one.db'), files[0]!);
+    copyFileSync(at('two.db'), files[1]!);
+    const importInShanghai = (...words: string[]): ReturnType<typeof runProcess> =>
+      runProcess('env', [
+        'TZ=Asia/Shanghai',
+        process.execPath,
+        path.join(program.folder, 'etcd-kloset.js'),
+        'import',
+        at('cron'),
+        ...owner,
+        ...words,
+      ]);
+    const summary = (cluster: string, source: string): unknown =>
+      expect.stringContaining(
+        `imported 2 snapshots of ${cluster}\n  taken from 2026-05-01 02:00:00Z to 2026-05-01 03:00:00Z\n  2 dated by name, in Asia/Shanghai according to ${source}\n`,
+      );
+
+    expect(await importInShanghai('--cluster', 'copies')).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('--time-zone') as string,
+    });
+    expect(await importInShanghai('--cluster', 'copies', '--time-zone', 'Shanghai')).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('is not a time zone') as string,
+    });
+    expect(await importInShanghai('--cluster', 'copies', '--time-zone', 'Asia/Shanghai')).toMatchObject({
+      code: 0,
+      stdout: summary('copies', '--time-zone'),
+    });
+    for (const [index, file] of files.entries())
+      utimesSync(file, 0, new Date(`2026-05-01T0${2 + index}:00:02Z`));
+    const original = await importInShanghai('--cluster', 'cron');
+    expect(original).toMatchObject({ code: 0, stdout: summary('cron', 'the modification time') });
+    expect(original.stderr.trim().split('\n')).toEqual(
+      files.map((file, index) => `${index + 1} of 2: ${file}`),
+    );
+  });
+
+  it('refuses a time before the oldest snapshot, and names a snapshot that can be restored', async () => {
+    const where = [...owner, '--cluster', 'young'];
+    const { snapshot } = await program.runAndParseJson<ImportedFile>([
+      'import',
+      at('one.db'),
+      ...where,
+      '--time',
+      '1777600984',
+    ]);
+    await program.runAndParseJson(['import', at('two.db'), ...where]);
+    const output = [...where, '--output', at('young.db')];
+    const { code, stderr } = await program.run([
+      'restore',
+      'latest',
+      ...output,
+      '--time',
+      '2026-04-01T00:00:00Z',
+    ]);
+    expect({ code, stderr }).toEqual({
+      code: 1,
+      stderr: expect.stringContaining('is before the oldest restore point') as string,
+    });
+    expect(stderr).toContain(`The oldest snapshot is ${snapshot} of 2026-05-01T02:03:04`);
+    await program.runAndParseJson(['restore', snapshot, ...output]);
+  });
+
   it('imports a folder in the order of the times in the file names, and reports each file', async () => {
     mkdirSync(at('backups'));
     copyFileSync(at('two.db'), at('backups/etcd-snapshot-node-1-1777687384'));
     writeFileSync(at('backups/snapshot_2026-05-01_020304.db.gz'), gzipSync(readFileSync(at('one.db'))));
     writeFileSync(at('backups/README'), 'backups');
-    const words = ['import', at('backups'), ...owner, '--cluster', 'folder'];
+    const words = ['import', at('backups'), ...owner, '--cluster', 'folder', '--time-zone', 'UTC'];
     const first = await program.runAndParseJson<ImportedFolder>(words);
     expect(first).toMatchObject({ imported: 2, present: 0, passedOver: 1, failed: 0 });
     const listed = await program.runAndParseJson<SnapshotDocument[]>([

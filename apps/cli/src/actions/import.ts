@@ -1,6 +1,14 @@
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
-import { type FileOutcome, type ImportedFile, importFolder, importSnapshot } from '@etcd-kloset/backup';
+import {
+  describeNameTimeZone,
+  type FileOutcome,
+  type ImportedFile,
+  importFolder,
+  importSnapshot,
+  type SnapshotTime,
+} from '@etcd-kloset/backup';
+import { parseTimeZone } from '../options/value-parsers.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type importOptions } from '../commands/import.ts';
 import { toErrorDocument } from '../output/failure.ts';
@@ -54,6 +62,7 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
   const { summary, madeAt: snapshotTimeInfo, packing: compressionFormat } = importResult as ImportedFile;
   if (snapshotTimeInfo.from !== 'option')
     report.note(`the time of ${filePathOrStdinLabel} is ${summary.time}, ${snapshotTimeInfo.how}`);
+  warnIfUtcWasAssumed([snapshotTimeInfo], invocation);
   printEncryptionKeyNotes(summary, report);
   // --json: for a file
   report.answer(
@@ -71,8 +80,12 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
 };
 
 /** The settings that are the same for a single file and for a folder. */
-function buildCommonImportOptions({ options, report, signal }: ImportInvocation) {
+function buildCommonImportOptions({ options, report, signal, ask }: ImportInvocation) {
   return {
+    timeZone: options.timeZone,
+    localTimeZone: getLocalTimeZone(),
+    // Scripts on a machine in UTC keep working without --time-zone. A user at a terminal is asked instead.
+    mayAssumeUtc: ask === undefined && new Date().getTimezoneOffset() === 0,
     skipHashCheck: options.skipHashCheck,
     isNewCluster: options.newCluster,
     labels: collectLabels(options.label),
@@ -85,6 +98,22 @@ function buildCommonImportOptions({ options, report, signal }: ImportInvocation)
     note: report.note,
     warn: report.warn,
   };
+}
+
+/** Returns undefined if `TZ` is a rule such as `CST-8`, which has no name. */
+function getLocalTimeZone(): string | undefined {
+  try {
+    return parseTimeZone(new Intl.DateTimeFormat().resolvedOptions().timeZone);
+  } catch {
+    return undefined;
+  }
+}
+
+function warnIfUtcWasAssumed(times: readonly SnapshotTime[], { report }: ImportInvocation): void {
+  if (times.some(({ zone }) => zone?.from === 'assumption'))
+    report.warn(
+      'a time without a zone in a file name was assumed to be UTC. Give --time-zone to state the zone',
+    );
 }
 
 /**
@@ -111,12 +140,15 @@ async function importFromFolder(folder: string, invocation: ImportInvocation): P
       onFile: (file, { at: fileNumber, of: fileCount }) =>
         report.note(`${fileNumber} of ${fileCount}: ${file}`),
       onOutcome: (outcome) => {
-        if (outcome.state === 'failed') report.warn(formatOutcome(outcome));
-        else report.note(formatOutcome(outcome));
+        if (outcome.state === 'failed') report.warn(formatProblem(outcome));
+        else if (outcome.state === 'passed-over') report.note(formatProblem(outcome));
       },
     });
     return { cluster: name, outcomes };
   });
+  const imported = outcomes.filter((outcome) => outcome.state === 'imported');
+  const times = imported.map(({ madeAt }) => madeAt);
+  warnIfUtcWasAssumed(times, invocation);
   const countOutcomes = (requiredState: FileOutcome['state']): number =>
     outcomes.filter(({ state }) => state === requiredState).length;
   const fileCountsByOutcome = {
@@ -128,8 +160,9 @@ async function importFromFolder(folder: string, invocation: ImportInvocation): P
   // --json: for a folder
   report.answer({ folder, cluster, ...fileCountsByOutcome, files: outcomes.map(toOutcomeDocument) }, () =>
     [
-      ...(fileCountsByOutcome.imported > 0 ? [formatImportedTable(outcomes, folder)] : []),
+      ...(imported.length > 0 && !report.isTerminal ? [formatImportedTable(outcomes, folder)] : []),
       `imported ${formatCountWithNoun(fileCountsByOutcome.imported, 'snapshot')} of ${cluster}`,
+      ...summarizeTimes(times),
       ...(fileCountsByOutcome.present > 0
         ? [`${formatCountWithNoun(fileCountsByOutcome.present, 'snapshot')} already in the store`]
         : []),
@@ -146,20 +179,27 @@ async function importFromFolder(folder: string, invocation: ImportInvocation): P
     : 0;
 }
 
-function formatOutcome(outcome: FileOutcome): string {
-  const { file } = outcome;
-  switch (outcome.state) {
-    case 'imported':
-      return `${outcome.summary.id}: its time is ${outcome.summary.time}, ${outcome.madeAt.how}`;
-    case 'present':
-      return `${file} is in the store already, as ${outcome.snapshot}`;
-    case 'passed-over':
-      return `skipped: ${toErrorDocument(outcome.error).message}`;
-    case 'failed': {
-      const { message, advice } = toErrorDocument(outcome.error);
-      return `not imported: ${message}${advice === null ? '' : `\n${advice}`}`;
-    }
-  }
+function formatProblem({ state, error }: Extract<FileOutcome, { error: unknown }>): string {
+  const { message, advice } = toErrorDocument(error);
+  if (state === 'passed-over') return `skipped: ${message}`;
+  return `not imported: ${message}${advice === null ? '' : `\n${advice}`}`;
+}
+
+/** Returns lines with the period that the snapshots cover, and with the number of times from each source. */
+function summarizeTimes(oldestFirst: readonly SnapshotTime[]): string[] {
+  if (oldestFirst.length === 0) return [];
+  const [oldest, newest] = [oldestFirst[0]!, oldestFirst.at(-1)!].map(({ time }) =>
+    formatTime(time.toISOString()),
+  );
+  const timesBySource = Map.groupBy(oldestFirst, ({ from, zone }) =>
+    from === 'name'
+      ? `name${zone === undefined ? '' : `, ${describeNameTimeZone(zone)}`}`
+      : 'modification time',
+  );
+  return [
+    `  taken from ${oldest!} to ${newest!}`,
+    ...Array.from(timesBySource, ([source, { length }]) => `  ${formatCount(length)} dated by ${source}`),
+  ];
 }
 
 /** Describes one file for `--json`. Fields that do not apply are null. */

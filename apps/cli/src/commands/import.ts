@@ -8,7 +8,7 @@ import {
   storeOption,
 } from '../options/shared-options.ts';
 import { flagOption, valueOption } from '../options/option.ts';
-import { pastTime } from '../options/value-parsers.ts';
+import { parseTimeZone, pastTime } from '../options/value-parsers.ts';
 import { labelAndAttachOptions } from './backup.ts';
 import { defineCommand } from './command.ts';
 
@@ -19,6 +19,11 @@ export const importOptions = {
     'TIME',
     'when the snapshot was taken, as a date or Unix time (default: from the file name, or else its modification time)',
     pastTime,
+  ),
+  timeZone: valueOption(
+    'ZONE',
+    'time zone of the times in file names, such as Europe/Berlin (default: detected from modification times)',
+    parseTimeZone,
   ),
   skipHashCheck: flagOption(
     "accept a file without a trailing SHA-256, such as a copy of a stopped member's db file",
@@ -37,10 +42,9 @@ export const importCommand = defineCommand({
   details: `The file may be compressed with gzip, zlib, LZW or Zstandard. It may also be in a zip or tar
 archive, whose other files become attachments. Truncated files are rejected.
 
-The snapshot time is read from the file names that k3s, RKE2, Gardener, OpenShift and common scripts use; a
-time without a zone means UTC. From a folder, all snapshots are imported, the oldest first, except those
-that the store already has. Imported snapshots are always unverified, because there is no cluster to compare
-them with.`,
+The snapshot time is read from the file names that k3s, RKE2, Gardener, OpenShift and common scripts use.
+From a folder, all snapshots are imported, the oldest first, except those that the store already has.
+Imported snapshots are always unverified, because there is no cluster to compare them with.`,
   arguments: [
     { name: 'FILE', about: 'a snapshot file, a folder of them, or - for standard input', completes: 'file' },
   ],

@@ -1,4 +1,4 @@
-import { parseDuration, parseFutureTime, parsePastTime } from '@etcd-kloset/timing';
+import { getUtcOffsetMs, parseDuration, parseFutureTime, parsePastTime } from '@etcd-kloset/timing';
 
 /**
  * Parsers for option values. Each throws an Error whose message continues a sentence that starts with the
@@ -23,6 +23,15 @@ export function parseTimeout(text: string): number {
   const timeoutMs = parseDuration(text);
   if (timeoutMs < 1 || timeoutMs > 2_147_483_647) throw new Error('is not a duration between 1ms and 24d');
   return timeoutMs;
+}
+
+export function parseTimeZone(text: string): string {
+  try {
+    getUtcOffsetMs(0, text);
+    return text;
+  } catch (cause) {
+    throw new Error('is not a time zone, such as UTC, Europe/Berlin or +08:00', { cause });
+  }
 }
 
 export function parseWholeNumber(text: string): number {

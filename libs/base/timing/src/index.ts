@@ -10,4 +10,5 @@ export { pollUntil } from './poll-until.ts';
 export { type Release, Semaphore } from './semaphore.ts';
 export { unlessAborted, withTimeout, withTimeoutOr } from './timeouts.ts';
 export { formatDuration } from './format-duration.ts';
+export { getUtcOffsetMs } from './utc-offset.ts';
 export { DAY_MS, HOUR_MS, MINUTE_MS } from './units.ts';

@@ -9,6 +9,7 @@ export { HostFileCollector, readCollectedHostFiles } from './attachments/collect
 export { backupCluster, requireProof } from './backup.ts';
 export { type BackupOptions, createBackupThreads, draftSnapshot, type MakeSink } from './draft-snapshot.ts';
 export { type ImportedFile, importFile, type ImportOptions, importSnapshot } from './import/import-file.ts';
+export { describeNameTimeZone, type SnapshotTime } from './import/snapshot-time.ts';
 export { type FileOutcome, importFolder } from './import/import-folder.ts';
 export { storeChunksAndDraftRecord } from './stream-to-draft.ts';
 export { type ClusterProbe, probeCluster } from './probe/probe-cluster.ts';

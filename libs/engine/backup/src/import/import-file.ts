@@ -31,9 +31,10 @@ import { renewKeyFileCopies, readParent } from '../4-store/parent-snapshot.ts';
 import { commitDraft } from '../5-commit/commit-draft.ts';
 import { createBackupThreads } from '../draft-snapshot.ts';
 import { storeChunksAndDraftRecord } from '../stream-to-draft.ts';
-import { determineSnapshotTime, type SnapshotTime } from './snapshot-time.ts';
+import { type TimeZoneOptions } from './name-time-zone.ts';
+import { determineNameTimeZone, determineSnapshotTime, type SnapshotTime } from './snapshot-time.ts';
 
-export interface ImportOptions extends Observer, AttachOptions {
+export interface ImportOptions extends Observer, AttachOptions, TimeZoneOptions {
   readonly store: Store;
   readonly ring: KeyRing;
   readonly cluster: string;
@@ -110,7 +111,11 @@ export async function importSnapshot(
     const abortableInputStream =
       options.input && signal ? addAbortSignal(signal, options.input) : options.input;
     packedFile = await openPackedFile(file, { input: abortableInputStream, attached: attachedFiles });
-    const snapshotTime = determineSnapshotTime({ ...packedFile, given: options.time, now: startedAt });
+    const timeClues = { ...packedFile, given: options.time, now: startedAt };
+    const snapshotTime = determineSnapshotTime(
+      timeClues,
+      determineNameTimeZone([timeClues], options, startedAt),
+    );
     await requireClockInSyncWithStore(cluster.store.storage, now);
     scannedSpool = await spoolAndScanFile(
       packedFile,

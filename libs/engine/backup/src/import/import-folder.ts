@@ -12,7 +12,12 @@ import {
   SnapshotOperationError,
   TRAILER_BYTES,
 } from '@etcd-kloset/snapshot-io';
-import { determineSnapshotTime, type SnapshotTime } from './snapshot-time.ts';
+import {
+  determineNameTimeZone,
+  determineSnapshotTime,
+  type SnapshotTime,
+  type TimeClues,
+} from './snapshot-time.ts';
 import { type ImportOptions, importSnapshot } from './import-file.ts';
 
 /** The result for one file of a folder. */
@@ -40,8 +45,8 @@ export interface ImportFolderOptions extends Omit<ImportOptions, 'file' | 'time'
  * Imports all snapshot files below a folder, oldest first, so that each has the previous one as its parent
  * and only its new rows are stored. A failing file does not stop the others. It is safe to run again, because
  * files that are already in the store are skipped.
- * @throws SnapshotOperationError `import.bad-file` if the folder has no files; KlosetStoreError and StorageError,
- * which would affect every file; the signal's reason
+ * @throws SnapshotOperationError `import.bad-file` if the folder has no files, and `import.no-time` if the time zone of
+ * their names is unknown; KlosetStoreError and StorageError, which would affect every file; the signal's reason
  */
 export async function importFolder(options: ImportFolderOptions): Promise<FileOutcome[]> {
   const { folder, store, ring, signal, now = () => new Date(), onOutcome, onFile: onFileStarted } = options;
@@ -65,15 +70,28 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
       advice: 'Pass the folder that contains your snapshot files.',
     });
   }
-  const snapshotFiles: FoundFile[] = [];
+  const foundFiles: FoundFile[] = [];
   for (const file of files) {
     signal?.throwIfAborted();
     try {
-      snapshotFiles.push(await readSnapshotTimeAndChecksum(file, now()));
+      foundFiles.push(await readTimeCluesAndChecksum(file, now()));
     } catch (error) {
       recordOutcome(classifyFailure(file, error));
     }
   }
+  const zone = determineNameTimeZone(
+    foundFiles.map(({ timeClues }) => timeClues),
+    options,
+    now(),
+  );
+  const snapshotFiles = foundFiles.flatMap(({ file, digest, timeClues }) => {
+    try {
+      return [{ file, digest, snapshotTime: determineSnapshotTime(timeClues, zone) }];
+    } catch (error) {
+      recordOutcome(classifyFailure(file, error));
+      return [];
+    }
+  });
   snapshotFiles.sort((a, b) => +a.snapshotTime.time - +b.snapshotTime.time);
 
   const { snapshots } = await listSnapshots([clusterByName(store, ring, options.cluster)]);
@@ -93,7 +111,7 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
       const existingSnapshotId = digest === undefined ? undefined : findAlreadyImported(digest, []);
       const result =
         existingSnapshotId === undefined
-          ? await importSnapshot({ ...options, file }, findAlreadyImported)
+          ? await importSnapshot({ ...options, file, time: snapshotTime.time }, findAlreadyImported)
           : { present: existingSnapshotId };
       if ('present' in result) {
         recordOutcome({ file, state: 'present', snapshot: result.present });
@@ -163,25 +181,26 @@ async function listFiles(folder: string): Promise<FolderListing> {
 /** A file that begins like a database. */
 interface FoundFile {
   readonly file: string;
-  readonly snapshotTime: SnapshotTime;
+  readonly timeClues: TimeClues;
   /** The trailing SHA-256 checksum in hex, if the file is not compressed or archived. */
   readonly digest: string | undefined;
 }
 
 /**
  * Reads only the beginning and the end of a file.
- * @throws SnapshotOperationError if it is not a database or its time is unknown
+ * @throws SnapshotOperationError if it is not a database
  */
-async function readSnapshotTimeAndChecksum(file: string, now: Date): Promise<FoundFile> {
+async function readTimeCluesAndChecksum(file: string, now: Date): Promise<FoundFile> {
   const packedFile = await openPackedFile(file);
   try {
     const head = await readFirstBytesAndClose(packedFile.parts(), HEAD_BYTES);
     const databaseHeaderCheck = inspectDatabaseHead(head);
     if (databaseHeaderCheck.is === 'something-else')
       throw notADatabaseError(file, head, databaseHeaderCheck.reason);
+    const { packing, entry, kept, modified } = packedFile;
     return {
       file,
-      snapshotTime: determineSnapshotTime({ ...packedFile, now }),
+      timeClues: { file, packing, entry, kept, modified, now },
       digest: await readTrailingChecksum(packedFile),
     };
   } finally {

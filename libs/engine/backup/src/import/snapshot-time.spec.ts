@@ -1,72 +1,98 @@
-import { findTimesInName } from './snapshot-time.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
+import { type TimeZoneOptions } from './name-time-zone.ts';
+import { determineNameTimeZone, determineSnapshotTime, type TimeClues } from './snapshot-time.ts';
 
-const iso = (name: string): string[] =>
-  findTimesInName(name).map(({ time, isDateOnly }) =>
-    isDateOnly ? time.toISOString().slice(0, 10) : time.toISOString().replace('.000Z', 'Z'),
-  );
+const now = new Date('2026-11-10T12:03:00Z');
+const NEWEST_MS = Date.parse('2026-11-10T12:00:00Z');
 
-describe('the time in the name of a snapshot file', () => {
-  it.each([
-    // k3s and RKE2.
-    ['etcd-snapshot-node-1-1700000000', '2023-11-14T22:13:20Z'],
-    ['etcd-snapshot-ip-10-0-0-17.eu-west-1.compute.internal-1700000000.zip', '2023-11-14T22:13:20Z'],
-    ['on-demand-node-1600000000-1700000000', '2023-11-14T22:13:20Z'],
-    ['before-upgrade-node-1-1700000000', '2023-11-14T22:13:20Z'],
-    // etcd-backup-restore puts two revisions before the time.
-    ['Full-00000000-00012345-1700000000', '2023-11-14T22:13:20Z'],
-    ['Full-00000000-1650000000-1700000000.gz', '2023-11-14T22:13:20Z'],
-    ['Full-20240101-20240102-1700000000.zlib.final', '2023-11-14T22:13:20Z'],
-    // OpenShift, RKE, etcd-manager.
-    ['snapshot_2026-05-01_020304.db', '2026-05-01T02:03:04Z'],
-    ['2026-05-01T02:03:04Z_etcd', '2026-05-01T02:03:04Z'],
-    ['rke_etcd_snapshot_2026-05-01T02:03:04+02:00', '2026-05-01T00:03:04Z'],
-    ['c-8xk2p-rl-7hjwq_2026-05-01T02:03:04Z.zip', '2026-05-01T02:03:04Z'],
-    ['2026-05-01T02:03:04Z-000001', '2026-05-01T02:03:04Z'],
-    // Typical names from custom scripts.
-    ['etcd-20260501-020304.db', '2026-05-01T02:03:04Z'],
-    ['snapshot-2026-05-01_02-03-04.db', '2026-05-01T02:03:04Z'],
-    ['etcd-backup-202605010203.db.gz', '2026-05-01T02:03:00Z'],
-    ['etcd_20260501020304.db', '2026-05-01T02:03:04Z'],
-    ['2026-05-01 02.03.04.db', '2026-05-01T02:03:04Z'],
-    ['20260501T020304.123Z.db', '2026-05-01T02:03:04Z'],
-    ['etcd-20260501-020304-0001.db', '2026-05-01T02:03:04Z'],
-    ['etcd-backup-1700000000.db', '2023-11-14T22:13:20Z'],
-    ['etcd-backup-1700000000000.db', '2023-11-14T22:13:20Z'],
-    ['etcd-2026-05-01.db', '2026-05-01'],
-    ['etcd-20260501.db', '2026-05-01'],
-    ['etcd-31-05-2026.db', '2026-05-31'],
-    ['etcd-2023-11-14-1700000000.db', '2023-11-14T22:13:20Z'],
-  ])('is read from %s as %s', (name, time) => {
-    expect(iso(name)).toEqual([time]);
+const listTimes = (count: number, intervalMs: number, newestMs = NEWEST_MS): number[] =>
+  Array.from({ length: count }, (_, index) => newestMs - (count - 1 - index) * intervalMs);
+const HOURLY = listTimes(16, HOUR_MS);
+/** Daylight saving time ends during these days, both in Europe and in America. */
+const DAILY = listTimes(30, DAY_MS);
+
+/** Describes the files of a cron job that names them with `date` in a time zone. */
+function cronFiles(
+  timesMs: readonly number[],
+  timeZone: string,
+  more: Partial<TimeClues> = {},
+  suffix = '',
+): TimeClues[] {
+  return timesMs.map((timeMs) => ({
+    file: `etcd-${new Date(timeMs).toLocaleString('sv-SE', { timeZone }).replace(' ', '_').replaceAll(':', '')}${suffix}.db`,
+    packing: 'none',
+    modified: new Date(timeMs + 2000),
+    now,
+    ...more,
+  }));
+}
+
+function date(files: readonly TimeClues[], options: TimeZoneOptions = {}): number[] {
+  const zone = determineNameTimeZone(files, options, now);
+  return files.map((clues) => +determineSnapshotTime(clues, zone).time);
+}
+
+const ZONES = [
+  'UTC',
+  'Asia/Shanghai',
+  'America/New_York',
+  'Europe/London',
+  'Asia/Kathmandu',
+  'Pacific/Kiritimati',
+];
+const copied = { modified: new Date(+now + 15_000 - MINUTE_MS) };
+const ASKS = 'The time zone in the';
+
+describe.each(ZONES)('the files of a cron job in %s', (timeZone) => {
+  it('are dated correctly on their own host, also alone and across a change of the clocks', () => {
+    const repeatedHour = listTimes(6, HOUR_MS, Date.parse('2026-11-01T08:00:00Z'));
+    for (const times of [HOURLY, DAILY, [NEWEST_MS], repeatedHour])
+      expect(date(cronFiles(times, timeZone), { localTimeZone: timeZone, mayAssumeUtc: false })).toEqual(
+        times,
+      );
   });
 
-  it.each([
-    'snapshot.db',
-    'db',
-    'etcd-3.5.16.db',
-    'etcd-10.0.0.17.db',
-    'a1700000000b.db',
-    'order-1234567890.db',
-    'account-123456789012.db',
-    'v2099-99-99.db',
-    'etcd-2026-02-30.db',
-    'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855',
-  ])('is not confused with other numbers: %s', (name) => {
-    expect(iso(name)).toEqual([]);
+  it('are dated correctly elsewhere, if they or their archives keep their modification times', () => {
+    const files = cronFiles(HOURLY, timeZone);
+    expect(date(files, { localTimeZone: 'Europe/Berlin' })).toEqual(HOURLY);
+    const archives = files.map((each) => ({
+      ...each,
+      packing: 'gzip' as const,
+      kept: each.modified,
+      modified: new Date(+now + 17 * MINUTE_MS),
+    }));
+    expect(date(archives)).toEqual(HOURLY);
   });
 
-  it.each([
-    ['etcd-1600000000-1700000000.db', ['2020-09-13T12:26:40Z', '2023-11-14T22:13:20Z']],
-    ['etcd-01-05-2026.db', ['2026-05-01', '2026-01-05']],
-    ['2026-05-01-to-2026-05-02.db', ['2026-05-01', '2026-05-02']],
-  ])('has every possible reading if the name is ambiguous: %s', (name, times) => {
-    expect(iso(name)).toEqual(times);
+  it('need the option once copying has reset their modification times', () => {
+    const files = cronFiles(DAILY, timeZone, copied);
+    expect(() => date(files, { localTimeZone: timeZone, mayAssumeUtc: false })).toThrow(ASKS);
+    expect(date(files, { timeZone })).toEqual(DAILY);
+  });
+});
+
+describe('UTC', () => {
+  it('is assumed for copies if that is allowed, although each of them happens to match some zone', () => {
+    expect(date(cronFiles(HOURLY, 'UTC', copied))).toEqual(HOURLY);
   });
 
-  it('reports whether the name includes a time zone', () => {
-    const zones = ['2026-05-01T02:03:04Z', '2026-05-01T02:03:04', 'x-1700000000'].map(
-      (name) => findTimesInName(name)[0]!.hasZone,
-    );
-    expect(zones).toEqual([true, false, true]);
+  it.each<[string, TimeClues[], string]>([
+    ['the offset changes', cronFiles(DAILY, 'America/New_York'), 'suggest -05:00 or -04:00'],
+    ['only the newer files match it', cronFiles(DAILY, 'Europe/London'), 'suggest +01:00'],
+    ['one file matches another zone', cronFiles([NEWEST_MS - DAY_MS], 'Asia/Shanghai'), 'suggest +08:00'],
+    ['a name would be in the future', cronFiles(HOURLY, 'Asia/Shanghai', copied), ASKS],
+    ['the names say EST', cronFiles(DAILY, 'America/New_York', copied, '_EST'), ASKS],
+    ['the names say -0500', cronFiles(DAILY, 'America/New_York', copied, '-0500'), ASKS],
+  ])('is not assumed if %s', (_, files, message) => {
+    expect(() => date(files)).toThrow(message);
   });
+});
+
+it('a file that took long to write gets the zone of the others', () => {
+  const [first, ...others] = cronFiles(HOURLY, 'Asia/Shanghai');
+  expect(date([{ ...first!, modified: new Date(HOURLY[0]! + 20 * MINUTE_MS) }, ...others])).toEqual(HOURLY);
+});
+
+it('a zone that puts a name in the future is refused', () => {
+  expect(() => date(cronFiles(HOURLY, 'Asia/Shanghai'), { timeZone: 'UTC' })).toThrow('is in the future');
 });
