@@ -17,6 +17,14 @@ groups:
             The console, GET /v1/problems or etcd-kloset status shows the cause and the remedy of {{ $labels.code }}.
           runbook: docs/runbook.md#klosetdatalost
 
+      - alert: KlosetEtcdUnavailable
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="etcd.unavailable"})
+        labels: *severity
+        annotations:
+          summary: 'The etcd of {{ $labels.cluster }} has lost its quorum, or does not answer'
+          description: *details
+          runbook: docs/runbook.md#klosetetcdunavailable
+
       - alert: KlosetMassDeletion
         expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="etcd.mass-deletion"})
         labels: *severity

@@ -78,7 +78,7 @@ export interface CommandOptions {
     & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'import':
     & Flags<'skipHashCheck' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'time' | 'attachPreset' | 'attachRoot' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'time' | 'timeZone' | 'attachPreset' | 'attachRoot' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'revert':
     & Flags<'list' | 'overwriteConflicts' | 'deleteCreated' | 'dryRun' | 'diff' | 'yes' | 'cache' | 'json' | 'quiet'>

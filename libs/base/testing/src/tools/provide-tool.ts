@@ -52,7 +52,7 @@ export async function provideTool(
 
 /** A machine on which the download has failed keeps its Go build, and does not wait for the network each time. */
 async function hasGoBuild(name: ToolName, toolDefinition: ToolRow): Promise<boolean> {
-  const source = toolDefinition.sources.find(({ kind }) => kind === 'go');
+  const source = toolDefinition.sources.find((each) => each.kind === 'go');
   if (source === undefined) return false;
   const { key } = await createRecipe(toolDefinition, source);
   return existsSync(path.join(getToolCacheFolder(), `${name}-${key}`));
