@@ -71,7 +71,7 @@ describe('a hardened cluster whose hosts come and go', () => {
       'no',
     );
     await awaitMessage(desk, /RESOLVED\] Host has left/, () =>
-      runAsOperator(cp(1), /etcd-kloset setup --remove/.exec(departure)![0]),
+      runAsOperator(cp(1), /sudo \S+ setup --remove/.exec(departure)![0]),
     );
     expect(
       await cp(1).sh(

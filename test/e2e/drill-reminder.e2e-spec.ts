@@ -102,8 +102,34 @@ await describeWith(requireEtcd(), 'the reminder to test a restore', (tools) => {
     });
   });
 
-  it('is cleared by a drill for another 90 days', async () => {
-    await cluster.json('drill', '--etcd', tools.etcd, '--etcdutl', tools.etcdutl!);
+  it('is readable over ssh with --compact, which a host suggests, while a pipe keeps its columns', async () => {
+    const underSudo = { ...onHost, SUDO_USER: 'admin' };
+    expect(await runCommand(['status'], underSudo)).toMatchObject({
+      stdout: expect.stringMatching(
+        /^CLUSTER +HEALTH +NEWEST VERIFIED +TIME +AGE +STATE +NEWEST +PROOF +LAST DRILL\n/,
+      ) as string,
+      stderr: expect.stringContaining('--compact') as string,
+    });
+    const { stdout, stderr } = await runCommand(['status', '--compact'], underSudo);
+    expect(stdout).toMatch(/^CLUSTER +HEALTH +NEWEST VERIFIED +AGE +LAST DRILL\nprod .{1,90}\n$/);
+    expect(stderr).toMatch(/WARNING: Drill overdue.*\nNext:/s);
+  });
+
+  it("is cleared for another 90 days by the message's command, as printed, on the workstation", async () => {
+    const workstation = {
+      XDG_STATE_HOME: path.join(folder, 'workstation'),
+      ETCD_KLOSET_ETCD: tools.etcd,
+      ETCD_KLOSET_ETCDUTL: tools.etcdutl!,
+    };
+    const { folder: store, identityFile } = cluster.store;
+    await runCommand(
+      ['clusters', 'add', '--store', store, '--cluster', 'prod', '--key-file', identityFile],
+      workstation,
+    );
+    const printed = /`etcd-kloset (drill[^`]*)`/.exec(
+      requests.find((each) => each.startsWith('/slack'))!,
+    )![1]!;
+    expect(await runCommand(printed.split(' '), workstation)).toMatchObject({ code: 0 });
     expect(await listProblems(89)).toEqual([]);
     expect(await listProblems(91)).toEqual(['drill.overdue']);
   });

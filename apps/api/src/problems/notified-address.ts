@@ -1,4 +1,4 @@
-import { needsRecovery, type Problem } from '@etcd-kloset/health';
+import { type Problem } from '@etcd-kloset/health';
 import { type Boot } from '@etcd-kloset/platform';
 import { redactUrl, toPortableAddress, withExplicitEndpoint } from '@etcd-kloset/storage';
 
@@ -10,14 +10,14 @@ export async function toShareableStoreAddress(configured: string): Promise<strin
   return toPortableAddress(redactUrl(url) + (/@|%40/.test(query) ? '' : query));
 }
 
-/** The addresses of the stores for whose problems there is a recovery command, by the store's name. */
+/** The addresses of the stores whose problems can have a command, by the store's name. */
 export async function getRecoveryStoreAddresses(
   stores: Boot['stores'],
   problems: readonly Problem[],
 ): Promise<ReadonlyMap<string, string>> {
   const addressByStoreName = new Map<string, string>();
   for (const name of stores.names) {
-    if (problems.some((problem) => problem.store === name && needsRecovery(problem)))
+    if (problems.some(({ store }) => store === name))
       addressByStoreName.set(name, await toShareableStoreAddress(stores.config(name).url));
   }
   return addressByStoreName;

@@ -1,5 +1,6 @@
 import {
   type ClusterState,
+  completeCommands,
   formatDeletionCommands,
   formatRecoveryInstructions,
   formatRecoveryCommand,
@@ -56,7 +57,15 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
   if (options.acknowledgeDeletion !== undefined && cluster === undefined)
     throw new UsageError('--acknowledge-deletion needs --cluster.');
   const now = new Date();
-  const isForTerminal = report.isTerminal && !report.json;
+  const isForTerminal = (report.isTerminal || options.compact === true) && !report.json;
+  // Nothing tells a person behind ssh from a script that parses the wide table, so the layout needs an option.
+  if (
+    !isForTerminal &&
+    !report.json &&
+    'SUDO_USER' in invocation.environment &&
+    isHostOfSetup(invocation.environment)
+  )
+    report.note('--compact prints a narrower table');
   const defaults = isHostOfSetup(invocation.environment) ? { warnDrillAgeMs: DRILL_REMINDER_MS } : undefined;
   const healthPolicy: StatusOptions = {
     ...toStatusPolicy(cluster, { ...toPolicyOverrides(invocation), defaults }, now),
@@ -208,8 +217,8 @@ function formatAdvice(problem: Problem): string {
   const hint = problem.code === 'drill.overdue' ? undefined : formatActionHint(problem);
   const deletionCommands = formatDeletionCommands(problem, problem.store);
   return [
-    problem.remedy,
-    deletionCommands ?? hint,
+    completeCommands(problem.remedy, problem, problem.store),
+    deletionCommands ?? (hint && completeCommands(hint, problem, problem.store)),
     recoveryCommand && formatRecoveryInstructions(recoveryCommand),
   ]
     .filter((sentence) => sentence !== undefined)

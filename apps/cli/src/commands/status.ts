@@ -6,7 +6,7 @@ import {
   routineDeletionOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { formerConfirmationFlag, valueOption } from '../options/option.ts';
+import { flagOption, formerConfirmationFlag, valueOption } from '../options/option.ts';
 import { parseDeletionId } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { limitOptions } from '../options/policy-options.ts';
@@ -31,6 +31,7 @@ export const statusOptions = {
     { commandLineOnly: true, hidden: true },
   ),
   ...routineDeletionOptions,
+  compact: flagOption('use the narrow layout of a terminal without one, as over ssh'),
   textfile: valueOption(
     'FILE',
     'also write metrics to this file, for the textfile collector of node_exporter',

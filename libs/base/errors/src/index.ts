@@ -16,7 +16,7 @@ export { suggestClosestName } from './suggest-closest-name.ts';
 export { suggestFieldName } from './suggest-field-name.ts';
 export type { CommandOptions } from './commands/command-options.ts';
 export { formatShellCommand } from './commands/shell-command.ts';
-export { PROGRAM, suggestCommand } from './commands/suggest-command.ts';
+export { PROGRAM, PROGRAM_ON_HOSTS, suggestCommand, toHostCommand } from './commands/suggest-command.ts';
 export { formatBytes, formatCount, formatTime, formatCountWithNoun } from './format/numbers-and-times.ts';
 export { formatFields, formatTable } from './format/table.ts';
 export { formatNameList } from './format/name-list.ts';

@@ -14,7 +14,7 @@ import {
   writeFile,
 } from 'node:fs/promises';
 import path from 'node:path';
-import { describeError, formatBytes } from '@etcd-kloset/errors';
+import { describeError, formatBytes, PROGRAM_ON_HOSTS } from '@etcd-kloset/errors';
 import { existsOnHost } from '@etcd-kloset/hosts';
 import {
   type HostContext,
@@ -27,7 +27,6 @@ import { SetupError } from './errors.ts';
 import { type FileChanges, lstatIfExists } from './file-changes.ts';
 
 const FOLDER = INSTALLED_PROGRAM_FOLDERS.setup;
-const PROGRAM = `${FOLDER}/etcd-kloset`;
 const LINK = '/usr/local/bin/etcd-kloset';
 const PACKAGE = { folder: `${INSTALLED_PROGRAM_FOLDERS.package}/lib`, program: '/usr/bin/etcd-kloset' };
 
@@ -35,13 +34,13 @@ export type ProgramState = 'missing' | 'different' | 'current';
 
 /** A program from a package is used where it is, so that the package manager upgrades it. */
 export function findProgramPath(): string {
-  return import.meta.dirname === PACKAGE.folder ? PACKAGE.program : PROGRAM;
+  return import.meta.dirname === PACKAGE.folder ? PACKAGE.program : PROGRAM_ON_HOSTS;
 }
 
 /** Compares the installed program with the running one. */
 export async function compareInstalledWithRunning({ hostFileSystem }: HostContext): Promise<ProgramState> {
-  if (findProgramPath() !== PROGRAM) return 'current';
-  if (!(await existsOnHost(hostFileSystem, PROGRAM))) return 'missing';
+  if (findProgramPath() !== PROGRAM_ON_HOSTS) return 'current';
+  if (!(await existsOnHost(hostFileSystem, PROGRAM_ON_HOSTS))) return 'missing';
   for (const [name, sourcePath] of await listOwnProgramFiles()) {
     const [runningFingerprint, installedFingerprint] = await Promise.all(
       [sourcePath, path.join(hostFileSystem.root, FOLDER, 'lib', name)].map((file) =>
@@ -60,26 +59,36 @@ async function readFileFingerprint(file: string): Promise<string> {
   return stats.isDirectory() ? 'folder' : String(stats.size);
 }
 
-/** @throws SetupError `setup.host-failed` */
+/** Afterwards, `PROGRAM_ON_HOSTS` runs the program. @throws SetupError `setup.host-failed` */
 export async function installProgram(
   context: HostContext,
   launcher: string,
   changes: FileChanges,
+  programPath = findProgramPath(),
 ): Promise<void> {
   const { hostFileSystem, report } = context;
   const linkPath = path.join(hostFileSystem.root, LINK);
-  if (findProgramPath() !== PROGRAM) {
+  if (programPath !== PROGRAM_ON_HOSTS) {
     if (await isSymlinkToInstalledProgram(context)) await changes.clear(linkPath);
-    if (!(await isUnpackedArchive(context))) await changes.clear(path.join(hostFileSystem.root, FOLDER));
+    if (!(await isUnpackedArchive(context)))
+      await linkToPackage(path.join(hostFileSystem.root, FOLDER), changes);
     return;
   }
   if ((await compareInstalledWithRunning(context)) !== 'current')
     await copyProgram(path.join(hostFileSystem.root, FOLDER), launcher, changes);
   if ((await lstatIfExists(linkPath)) === undefined) await changes.clear(linkPath);
-  await symlink(PROGRAM, linkPath).catch(async (error: unknown) => {
-    if (!(await isSymlinkToInstalledProgram(context)))
-      report.warn(`${LINK} does not lead to ${PROGRAM}: ${describeError(error)}`);
+  await symlink(PROGRAM_ON_HOSTS, linkPath).catch(async (error: unknown) => {
+    // The link is only a convenience, so a read-only /usr needs no warning. Another program of that name does.
+    if ((await lstatIfExists(linkPath)) !== undefined && !(await isSymlinkToInstalledProgram(context)))
+      report.warn(`${LINK} does not lead to ${PROGRAM_ON_HOSTS}: ${describeError(error)}`);
   });
+}
+
+async function linkToPackage(folder: string, changes: FileChanges): Promise<void> {
+  await changes.clear(folder);
+  await mkdir(folder, { recursive: true });
+  await chmod(folder, 0o755);
+  await symlink(PACKAGE.program, path.join(folder, path.basename(PROGRAM_ON_HOSTS)));
 }
 
 async function copyProgram(folder: string, launcher: string, changes: FileChanges): Promise<void> {
@@ -108,7 +117,7 @@ async function copyProgram(folder: string, launcher: string, changes: FileChange
   for (const each of [folder, newLibFolder]) await chmod(each, 0o755);
   await changes.clear(libFolder);
   await rename(newLibFolder, libFolder);
-  await changes.write(path.join(folder, path.basename(PROGRAM)), launcher, 0o755);
+  await changes.write(path.join(folder, path.basename(PROGRAM_ON_HOSTS)), launcher, 0o755);
 }
 
 /** A release archive that the administrator has unpacked has a README.md, and is never removed. */
@@ -124,5 +133,5 @@ export async function removeProgram(context: HostContext): Promise<void> {
 }
 
 async function isSymlinkToInstalledProgram({ hostFileSystem }: HostContext): Promise<boolean> {
-  return (await readlink(path.join(hostFileSystem.root, LINK)).catch(() => undefined)) === PROGRAM;
+  return (await readlink(path.join(hostFileSystem.root, LINK)).catch(() => undefined)) === PROGRAM_ON_HOSTS;
 }

@@ -1,5 +1,5 @@
 /* Installs hosts from a join file. It asks nothing, needs no other host, and changes neither the policy nor any backup. */
-import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
+import { formatNameList, isKlosetError, suggestCommand, toHostCommand } from '@etcd-kloset/errors';
 import { CONFIG_FILES, parseEnvironmentFile, updateEnvironmentFile } from '@etcd-kloset/hosts';
 import { formatChecks, hasFailed } from '@etcd-kloset/recover';
 import { pollUntil } from '@etcd-kloset/timing';
@@ -61,8 +61,7 @@ async function planAndTest(
       'setup.conflict',
       `${host.name} backs up to another store or under another name than the join file has`,
       {
-        advice:
-          "Use this cluster's own join file. Only if the cluster's backups have moved, run `etcd-kloset setup --remove` on the host first.",
+        advice: `Use this cluster's own join file. Only if the cluster's backups have moved, run \`${toHostCommand(suggestCommand('setup', [], { remove: true }))}\` on the host first.`,
       },
     );
   const foreignNames = await host.operations.listForeignVariables(template);

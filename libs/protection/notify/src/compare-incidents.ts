@@ -1,5 +1,6 @@
 /* Decides which incidents and resolutions must be sent to a channel. The functions have no side effects. */
 import {
+  completeCommands,
   formatDeletionCommands,
   formatProblemTitle,
   formatRecoveryCommand,
@@ -156,7 +157,7 @@ function buildIncidentNotification(
     since,
     cause,
     consequences: [...new Set(consequences.map((each) => PROBLEM_KINDS[each.code].title))],
-    remedy,
+    remedy: completeCommands(remedy, problem, store && findStoreAddress(store)),
     instructions: formatDeletionCommands(problem, store && findStoreAddress(store)),
     command: formatRecoveryCommand(problem, store && findStoreAddress(store)),
   };

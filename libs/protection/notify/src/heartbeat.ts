@@ -3,6 +3,7 @@
  * heartbeat only briefly, and a later failure changes the state again.
  */
 import {
+  completeCommands,
   formatDeletionCommands,
   formatRecoveryCommand,
   formatRecoveryInstructions,
@@ -118,7 +119,10 @@ function buildHealthPing(
     ...new Set(
       warnings
         .filter(({ code }) => ['drill.overdue', 'etcd.member-down', 'host.not-installed'].includes(code))
-        .map(({ cause, remedy }) => `${cause} ${remedy}`),
+        .map(
+          (problem) =>
+            `${problem.cause} ${completeCommands(problem.remedy, problem, problem.store && findStoreAddress(problem.store))}`,
+        ),
     ),
     ...(unconfirmedClusters.length === 0
       ? []

@@ -184,7 +184,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
       title: 'a host leaves the cluster',
       code: 'host.departed',
       options: THREE_MEMBERS,
-      says: 'setup --remove',
+      says: 'sudo /opt/etcd-kloset/etcd-kloset setup --remove',
     },
     async (_, units) => {
       await units.monitor();

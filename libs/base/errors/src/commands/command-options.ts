@@ -137,7 +137,7 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'at' | 'revision' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'status':
-    & Flags<'cache' | 'json' | 'quiet'>
+    & Flags<'compact' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'confirm':

@@ -32,6 +32,14 @@ export function suggestCommand<Name extends CommandName>(
   return formatShellCommand([PROGRAM, ...name.split(' '), ...argumentWords]);
 }
 
+/** Works on every host of `setup`. The name alone does not, because RHEL's `sudo` does not search /usr/local/bin. */
+export const PROGRAM_ON_HOSTS = `/opt/${PROGRAM}/${PROGRAM}`;
+
+/** Turns a result of `suggestCommand` into the command for a host of `setup`. */
+export function toHostCommand(command: string): string {
+  return `sudo ${PROGRAM_ON_HOSTS}${command.slice(PROGRAM.length)}`;
+}
+
 function toOptionArguments(name: string, value: OptionValue): string[] {
   if (value === undefined) return [];
   if (typeof value === 'boolean') return [value ? `--${name}` : `--no-${name}`];

@@ -24,8 +24,9 @@ export async function probeForBackup(
   signal = new AbortController().signal,
 ): Promise<BackupProbe> {
   const timeout = AbortSignal.timeout(TIMEOUT_MS);
+  const probeSignal = AbortSignal.any([signal, timeout]);
   try {
-    const probe = await probeCluster(await loadConnection(), AbortSignal.any([signal, timeout]));
+    const probe = await probeCluster(await loadConnection(), probeSignal);
     return {
       probe,
       obstacle: probe.accessError ?? (probe.quorum ? undefined : noQuorumError()),
@@ -33,12 +34,11 @@ export async function probeForBackup(
     };
   } catch (error) {
     signal.throwIfAborted();
-    // A login with a password needs a quorum too.
     if (
       error instanceof EtcdError &&
       [error, ...error.failures].some(({ code }) => code === 'etcd.no-leader')
     )
-      return { obstacle: error, quorumLoss: { answering: [], silent: [] } };
+      return { obstacle: error, quorumLoss: await findQuorumLossWithoutLogin(loadConnection, probeSignal) };
     if (isKlosetError(error)) return { obstacle: error };
     if (timeout.aborted) return { obstacle: timeoutError() };
     throw error;
@@ -46,13 +46,26 @@ export async function probeForBackup(
 }
 
 /** If any member has a leader, only the member behind the endpoint is slow or cut off. */
-function findQuorumLoss({ quorum, leader, members, accessError }: ClusterProbe): QuorumLoss | undefined {
-  if (quorum || leader !== undefined || accessError !== undefined) return undefined;
+function findQuorumLoss({ quorum, leader, members }: ClusterProbe): QuorumLoss | undefined {
+  if (quorum || leader !== undefined || members.every(({ status }) => status === undefined)) return undefined;
   const listNames = (isAnswering: boolean): string[] =>
     members.flatMap(({ id, name, learner, status }) =>
       !learner && (status !== undefined) === isAnswering ? name || id : [],
     );
   return { answering: listNames(true), silent: listNames(false) };
+}
+
+/** A login with a password needs a quorum, but most versions of etcd list their members without one. */
+async function findQuorumLossWithoutLogin(
+  loadConnection: () => Promise<EtcdConnection>,
+  signal: AbortSignal,
+): Promise<QuorumLoss | undefined> {
+  const probe = await probeCluster({ ...(await loadConnection()), auth: undefined }, signal).catch(
+    () => undefined,
+  );
+  return probe?.members.some(({ status }) => status !== undefined) === true
+    ? findQuorumLoss(probe)
+    : { answering: [], silent: [] };
 }
 
 function noQuorumError(): EtcdError {

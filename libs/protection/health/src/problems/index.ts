@@ -1,4 +1,5 @@
 export { buildRevokedKeyFinding } from './backup-findings.ts';
+export { completeCommands } from './complete-commands.ts';
 export * from './evidence.ts';
 export { isEtcdOutage, QUORUM_CONFIRMATION_MS } from './etcd-outage.ts';
 export {
@@ -27,7 +28,6 @@ export {
   formatRecoveryInstructions,
   formatRecoveryCommand,
   formatProblemTitle,
-  needsRecovery,
   type Problem,
   PROBLEM_ACTIONS,
   type ProblemAction,

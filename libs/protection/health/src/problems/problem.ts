@@ -97,8 +97,7 @@ export function formatProblemTitle({ code, reason }: Pick<Problem, 'code' | 'rea
   return reason === undefined ? PROBLEM_KINDS[code].title : `${PROBLEM_KINDS[code].title}: ${reason}`;
 }
 
-/** Whether `formatRecoveryCommand` has a command for the problem. */
-export function needsRecovery({ code, restorePoint, endedAt }: Problem): boolean {
+function needsRecovery({ code, restorePoint, endedAt }: Problem): boolean {
   return restorePoint !== undefined || (code === 'etcd.unavailable' && endedAt === undefined);
 }
 

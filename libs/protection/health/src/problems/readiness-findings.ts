@@ -1,5 +1,5 @@
 /* The rules for what a cluster's hosts have found out about their next backup. */
-import { suggestCommand } from '@etcd-kloset/errors';
+import { suggestCommand, toHostCommand } from '@etcd-kloset/errors';
 import { SKEW_MS } from '@etcd-kloset/kloset';
 import { MINUTE_MS } from '@etcd-kloset/timing';
 import { findEtcdOutage } from './etcd-outage.ts';
@@ -124,7 +124,7 @@ function buildMemberFinding({
         ...place,
         code: 'host.not-installed',
         cause: `${host} has no installation, so it cannot take over the backups.`,
-        remedy: `Run \`${suggestCommand('setup', [], { join: 'FILE' })}\` on that host, or add it to --ssh of \`setup\`. To leave it out, run \`${acknowledge}\`.`,
+        remedy: `Add it to --ssh of \`setup\`, or install it with a join file (\`setup --join\`). To leave it out, run \`${acknowledge}\`.`,
         acknowledgement,
       };
     case 'departed':
@@ -132,7 +132,7 @@ function buildMemberFinding({
         ...place,
         code: 'host.departed',
         cause: `${host} has left the cluster, and may still have the keys and the credentials of the store.`,
-        remedy: `Unless it will rejoin, run \`${suggestCommand('setup', [], { remove: true })}\` on that host. If the machine was deleted, this warning ends after a day, or with \`${acknowledge}\`.`,
+        remedy: `Unless it will rejoin, run \`${toHostCommand(suggestCommand('setup', [], { remove: true }))}\` on that host. If the machine was deleted, this warning ends after a day, or with \`${acknowledge}\`.`,
         acknowledgement,
       };
   }
