@@ -32,7 +32,7 @@ import { waitFor } from './support/wait.ts';
 import { prepareForChart, readCommands } from './support/workstation.ts';
 
 const [ROLL_BACK] = readCommands('docs/disaster-recovery.md', 'Roll back an upgrade');
-const ANSWERS = { '(1 or 2) [1]: ': '1', 'Type yes: ': 'yes' };
+const ANSWERS = { ') [1]: ': '', 'Type yes: ': 'yes' };
 
 /** The key and the credentials, as in the manual's "Before you start". */
 const SIGN_IN = `export ETCD_KLOSET_KEY_FILE=etcd-owner.key ${Object.entries(S3_CREDENTIALS)

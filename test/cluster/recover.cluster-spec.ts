@@ -233,7 +233,9 @@ describe('recover --ssh on three kubeadm hosts and a worker', () => {
       expect(stdout).toMatch(/INT|HUP/.test(cut) ? /interrupted/ : /lost the connection to admin@cp2/);
       expect(code).not.toBe(0);
       expect(stdout).toMatch(
-        at === 0 ? /No host was stopped or changed\.\n$/ : /\nTo resume .*\nTo undo it: .*\n$/,
+        at === 0
+          ? /No host was stopped or changed\.\nTo try again: .*\n$/
+          : /\nTo resume .*\nTo undo it: .*\n$/,
       );
       if (at === 0) expect(await readMarker(cluster)).toBe('written since');
     }

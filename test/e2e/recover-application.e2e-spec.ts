@@ -224,7 +224,7 @@ await describeWith(requireEtcd('3.5'), 'an application other than Kubernetes', (
     host.switchOn();
     await host.get('config');
     expect((await tryRecover(host)).stderr).toMatch(
-      /Recover the newest stored write: .*--time now.*\n.*Or only the snapshot/,
+      /Recover the newest stored write: .* recover \d{8}t\S+ --revision \d+ .*\n.*Or only the snapshot/,
     );
   });
 

@@ -110,20 +110,30 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
     expect([code, await host.get('a')]).toEqual([0, 'written since']);
   });
 
-  const QUESTION = 'Restore point (1 or 2) [1]: ';
+  const QUESTION = 'Recover from (1 or 2) [1]: ';
 
-  needs(TERMINAL).it('does not roll back a serving cluster on the default answer', async () => {
+  needs(TERMINAL).it('offers no default that would roll back a serving cluster', async () => {
     // Below the revision of the restore point, the cluster would count as having lost data.
     for (const value of ['later', 'still later']) await host.put('a', value);
     const { code, output } = await runInTerminal(
       ['recover', ...owner, '--host-root', host.root],
       host.environment,
-      [[QUESTION, '']],
     );
-    expect([code, output]).toEqual([
-      1,
-      expect.stringMatching(`this cluster is serving[^]*--revision ${mistake}\\s`),
-    ]);
+    expect([code, output]).toEqual([1, expect.stringMatching(/this cluster is serving[^]*To roll it back/)]);
+  });
+
+  needs(TERMINAL).it("asks once after a lost quorum, and its default keeps the member's writes", async () => {
+    await host.stopUnit();
+    const { output } = await runInTerminal(
+      ['recover', ...owner, '--host-root', host.root],
+      host.environment,
+      [
+        ['Recover from (1, 2 or 3) [1]: ', ''],
+        ['Type yes: ', 'no'],
+      ],
+    );
+    expect(output).toMatch(/1\. From this member[^]*Recovery of prod from a member's data[^]*Type yes: no/);
+    expect(output.match(/Diagnosis:/g)).toHaveLength(1);
   });
 
   needs(TERMINAL).describe('in a terminal, after etcd has lost its data', () => {
@@ -146,8 +156,10 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
     ])('the answer "%s" restores %s', async (choice, _, value) => {
       const { code, output } = await answer(choice);
       expect(output).toMatch(
-        new RegExp(`1\\. the newest stored write: revision ${mistake} .*\\n +2\\. the latest snapshot`),
+        new RegExp(`1\\. From the newest stored write: revision ${mistake} [^]*\\n2\\. From snapshot`),
       );
+      expect(output.match(/Diagnosis:/g)).toHaveLength(1);
+      expect(output).toMatch(new RegExp(`recover \\d{8}t\\S+ --revision ${mistake} `));
       expect({ code, output }).toMatchObject({ code: 0 });
       expect(await host.get('a')).toBe(value);
     });

@@ -236,6 +236,32 @@ await describeWith(requireEtcd(), 'the diagnosis of recover', (tools) => {
     );
   });
 
+  it('takes the members from the newest data, and says nothing of a member that was removed after the snapshot', async () => {
+    await startCluster(3);
+    const etcdctl = `etcdctl --endpoints ${first.endpoint}`;
+    const { stdout: members } = (await shell(`${etcdctl} member list`)) as { stdout: string };
+    const remove = `${etcdctl} member remove ${/^(\w+), started, cp3/m.exec(members)![1]!}`;
+    await hosts[2]!.switchOff();
+    // etcd refuses the change until the members have been connected for five seconds.
+    await pollUntil(
+      () =>
+        shell(remove).then(
+          () => true,
+          () => false,
+        ),
+      { intervalMs: 500 },
+    );
+    await first.put('a', 'after the removal');
+    await Promise.all(hosts.slice(0, 2).map(stop));
+
+    const { code, stdout, stderr } = await overSsh(
+      `--from-member --ssh cp1,cp2 --yes ${selectCluster().join(' ')}`,
+    );
+    expect([code, await first.get('a')]).toEqual([0, 'after the removal']);
+    expect(stderr).toMatch(/1\. restore the attached files[^]*2\. stop etcd/);
+    expect(stderr + stdout).not.toMatch(/cp3/);
+  });
+
   it('is printed although the store is unavailable', async () => {
     await startCluster(1);
     await stop(first);

@@ -226,6 +226,16 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
       );
     });
 
+    it('lists the files that stay as they are only if it is no rollback', async () => {
+      writeHostFile('etc/kubernetes/pki/sa.pub', 'renewed');
+      const readPlan = async (...more: string[]): Promise<string> =>
+        (await recover(beforeUpgrade, '--cluster', 'prod', ...SSH, '--dry-run', ...more)).stderr;
+      expect(await readPlan()).toMatch(/It leaves .*sa\.pub/);
+      expect(await readPlan('--restore-manifests')).toMatch(
+        /^(?![^]*sa\.pub)[^]*This rolls the control plane back/,
+      );
+    });
+
     it("restores the backup's manifests and kubelet configuration despite an interruption, and undoes that", async () => {
       const runtime = 'containerRuntimeEndpoint: unix:///run/crio/crio.sock\n';
       writeHostFile(KUBELET_CONFIG, readHostFile(KUBELET_CONFIG) + runtime);

@@ -106,7 +106,10 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
     const { code, stderr } = await recover('latest', ...ALL, '--etcdutl', failing, '--yes');
     expect([code, stderr]).toEqual([
       1,
-      expect.stringMatching(/cp3: .*disk on fire[^]*\nNo host was stopped or changed.\n$/),
+      // The command names the snapshot, because `latest` may change before the next try.
+      expect.stringMatching(
+        /cp3: .*disk on fire[^]*\nNo host was stopped or changed.\nTo try again: etcd-kloset recover \d{8}t\S+ --ssh .*\n$/,
+      ),
     ]);
     expect(hosts.map(listData)).toEqual([['member'], ['member'], ['member']]);
     expect(

@@ -244,7 +244,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     expect(asked.stderr).toContain("from a member's data: a new cluster of node-1, node-2, node-3\n");
     // Simulate the journal of an earlier release, which did not record the members.
     const begun = words(one, '--from-member', '--cluster', 'prod', '--yes');
-    expect(await runUntilOutput('step 2 of ', begun, one.environment)).toBe(true);
+    expect(await runUntilOutput('step 3 of ', begun, one.environment)).toBe(true);
     const journal = path.join(one.root, 'var/lib/etcd-kloset/recovery.json');
     const {
       members: _,

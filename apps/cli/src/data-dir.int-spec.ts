@@ -137,6 +137,7 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
         '--endpoints',
         cluster.endpoints.join(),
       ]);
+      await cluster.etcdctl(['snapshot', 'save', at('cron.db')]);
       await member.kill();
       await member.removeData();
       const recorded = { name: member.name, peerUrls: [member.peerUrl] };
@@ -148,6 +149,14 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
 
       const named = [...restore('live', at('named')), '--name', member.name];
       expect(await program.runAndParseJson(named)).toMatchObject(recorded);
+      await program.runAndParseJson(['import', at('cron.db'), ...owner, '--cluster', 'cron']);
+      expect((await program.run(restore('cron', at('imported')))).stdout).toMatch(
+        new RegExp(
+          `member +${member.name}\n +peer URLs +${member.peerUrl}\n[^]*--initial-advertise-peer-urls ${member.peerUrl} `,
+        ),
+      );
+      const tenant = await program.run([...restore('live', at('tenant')), 'key', '--prefix']);
+      expect(tenant.stdout).toMatch(/peer URLs +http:\/\/localhost:2380/);
       const unknown = await program.run([...restore('live', at('unknown')), '--name', 'other']);
       expect(unknown.stderr).toMatch(/no member "other"[\s\S]*etcdctl member update/);
     } finally {

@@ -5,7 +5,7 @@ import { run } from '@etcd-kloset/testing';
 import { buildS3Policy } from '@etcd-kloset/storage/s3-access';
 import { inRepository } from '../../shipping/support/repository.ts';
 import { runInTerminal } from './chart-installation.ts';
-import { type Host } from './hosts.ts';
+import { type Host, type ShellResult } from './hosts.ts';
 import { addMinioUser, S3_CREDENTIALS, startMinio } from './minio.ts';
 import { type TestCluster } from './test-cluster.ts';
 import { fillPlaceholders, readCommands, startWorkstationServers } from './workstation.ts';
@@ -13,7 +13,7 @@ import { fillPlaceholders, readCommands, startWorkstationServers } from './works
 export type ReleaseFile = 'archive' | 'Debian package';
 
 export const BUCKET = 'http://10.77.0.1:7070/etcd-backups';
-const ANSWERS = { '(1 or 2) [1]: ': '1', 'Type yes: ': 'yes', '(empty for none): ': '' };
+const ANSWERS = { ') [1]: ': '', 'Type yes: ': 'yes', '(empty for none): ': '' };
 const SIGN_IN = `export PATH=$PATH:/opt/etcd-kloset ${Object.entries(S3_CREDENTIALS)
   .map((pair) => pair.join('='))
   .join(' ')}`;
@@ -58,14 +58,20 @@ export async function installRelease(host: Host, file: ReleaseFile): Promise<voi
   await host.sh(`cd /share\n${file === 'archive' ? archive! : packages!.split('\n')[0]!}`);
 }
 
-/** Runs a script that must succeed in a terminal, with the bucket's credentials. @returns its transcript */
-export async function runAsOperator(host: Host, script: string): Promise<string> {
+/** Runs a script in a terminal, with the bucket's credentials. It takes the default of each choice, and confirms each plan. */
+export async function tryInTerminal(host: Host, script: string): Promise<ShellResult> {
   const filled = script.replace(
     /(AWS_\w+)=…/g,
     (_, name: keyof typeof S3_CREDENTIALS) => `${name}=${S3_CREDENTIALS[name]}`,
   );
-  const { code, stdout } = await runInTerminal(host, `${SIGN_IN}\n${filled}`, ANSWERS);
-  process.stderr.write(`$ ${script}\n${stdout}\n`);
+  const result = await runInTerminal(host, `${SIGN_IN}\n${filled}`, ANSWERS);
+  process.stderr.write(`$ ${script}\n${result.stdout}\n`);
+  return result;
+}
+
+/** Like {@link tryInTerminal}, for a script that must succeed. @returns its transcript */
+export async function runAsOperator(host: Host, script: string): Promise<string> {
+  const { code, stdout } = await tryInTerminal(host, script);
   expect({ code, stdout }).toMatchObject({ code: 0 });
   return stdout;
 }

@@ -197,6 +197,17 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     expect((JSON.parse(stdout) as ThawAnswer).thaw.next).toMatch(/ --thaw standard -- -dash$/);
   });
 
+  it('prints the resolved restore point instead of the typed one', async () => {
+    const { id, revision } = (await newestSnapshot()).summary;
+    const typed = ['--store', url(), '--thaw-plan', '--output', 'a.db'];
+    const readNext = async (...point: string[]): Promise<string | null> =>
+      (await json<ThawAnswer>('restore', ...point, ...typed)).thaw.next;
+    expect(await readNext('--time', 'now')).toMatch(
+      new RegExp(`restore ${id} --store (?!.*--time).* --output /`),
+    );
+    expect(await readNext('--revision', String(revision - 1))).toContain(`${id} --revision ${revision - 1} `);
+  });
+
   it('makes a restore print a retrieval plan, without retrieving or writing anything', async () => {
     const { code, stdout } = await restore();
     expect(code).toBe(FROZEN);

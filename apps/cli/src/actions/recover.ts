@@ -1,14 +1,15 @@
+import path from 'node:path';
 import { type CommandOptions, isKlosetError } from '@etcd-kloset/errors';
 import { KlosetStoreError } from '@etcd-kloset/kloset';
 import { type OwnerStore, recover as runRecoverEngine } from '@etcd-kloset/recover';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { StorageError } from '@etcd-kloset/storage';
+import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type recoverOptions } from '../commands/recover.ts';
 import { type Source } from '../options/resolve-options.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { buildConnection } from '../setup/host-options.ts';
-import { isKeyCommandPseudoFile } from '../store/key-command.ts';
 import { type GivenKeys, buildSuggestedStoreAndKeyOptions } from '../store/open-keys-from-options.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
@@ -28,6 +29,7 @@ export const recover: Action<typeof recoverOptions> = (invocation) => {
     },
     repeatedOptions: pickOptionsForSuggestedCommands(invocation),
     storeOptions: { ...buildSuggestedStoreAndKeyOptions(options), asOf: options.asOf?.toISOString() },
+    storeKind: options.store === undefined ? undefined : detectStorageKind(options.store),
     withStore: (work) => withOwnerStore(invocation, work),
     requireWritableStore: () => requireWritableStore(options.store!, signal),
     confirm: (plan) => requireUserConfirmation(invocation, plan, 'recover.not-agreed'),
@@ -61,14 +63,10 @@ function findRawTimeOption(commandLineWords: readonly string[]): string | undefi
 }
 
 const REPEATED_OPTIONS = [
-  'store',
   'storeId',
   'cluster',
   'keyCommand',
-  'passphraseFile',
-  'sshProgram',
   'hostRoot',
-  'recoveryPlan',
   'distribution',
   'member',
   'name',
@@ -85,23 +83,28 @@ const REPEATED_OPTIONS = [
 ] as const;
 
 /**
- * Returns the options that suggested `recover` commands must repeat. An option from the environment is left out,
- * because it still applies in the operator's shell.
+ * Returns the options that suggested `recover` commands must repeat, with absolute paths. An option from the
+ * environment is left out, because it still applies in the operator's shell.
  */
 function pickOptionsForSuggestedCommands({
   options,
   sourceOf,
 }: RecoverInvocation): CommandOptions['recover'] {
   const optionNamesToRepeat = REPEATED_OPTIONS.filter((name) => sourceOf(name) === 'command line');
+  const { store, keyFile, passphraseFile } = buildSuggestedStoreAndKeyOptions(options);
+  const ifTyped = <Value>(name: keyof typeof recoverOptions, value: Value): Value | undefined =>
+    sourceOf(name) === 'command line' ? value : undefined;
+  const toAbsolutePath = (file: string | undefined): string | undefined => file && path.resolve(file);
   return {
     ssh: options.ssh.join(',') || undefined,
     apiServers: options.apiServers.join(',') || undefined,
+    store: ifTyped('store', store),
     ...Object.fromEntries(optionNamesToRepeat.map((name) => [name, options[name]])),
+    recoveryPlan: ifTyped('recoveryPlan', toAbsolutePath(options.recoveryPlan)),
+    sshProgram: ifTyped('sshProgram', toAbsolutePath(options.sshProgram)),
     asOf: options.asOf?.toISOString(),
-    keyFile:
-      sourceOf('identityFile') === 'command line'
-        ? options.identityFile.filter((file) => !isKeyCommandPseudoFile(file))
-        : undefined,
+    keyFile: ifTyped('identityFile', keyFile),
+    passphraseFile: ifTyped('passphraseFile', passphraseFile),
   };
 }
 

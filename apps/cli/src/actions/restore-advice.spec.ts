@@ -37,6 +37,7 @@ const plan = {
     ['m2', ['http://10.0.0.2:2380']],
     ['m3', ['http://10.0.0.3:2380']],
   ]),
+  peerUrls: ['http://10.0.0.1:2380'],
   initialClusterToken: 'new',
   bumpRevision: 1_000_000_000,
   dataDir: { path: '/var/lib/etcd', exists: false, owner: undefined },

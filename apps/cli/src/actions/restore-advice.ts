@@ -27,7 +27,7 @@ type RestoreOptions = OptionValues<typeof restoreOptions> & {
 };
 
 /** Returns the `--revision` arguments with which a suggested command selects the same restore point. */
-function buildRevisionArguments({
+export function buildRevisionArguments({
   summary,
   baseSnapshot,
 }: Pick<OpenedSnapshot, 'summary' | 'baseSnapshot'>): string[] {
@@ -104,7 +104,7 @@ export function listNextStepsForDataDir(
     ...(hasOtherMembers
       ? ['Run the commands above on the other members, then start all of them at about the same time.']
       : []),
-    `Start etcd: ${formatShellCommand(['etcd', '--name', name, '--data-dir', plan.dataDir.path, ...(plan.walDir === undefined ? [] : ['--wal-dir', plan.walDir.path])])} … with its own URLs and certificates` +
+    `Start etcd: ${formatShellCommand(['etcd', '--name', name, '--data-dir', plan.dataDir.path, ...(plan.walDir === undefined ? [] : ['--wal-dir', plan.walDir.path]), '--initial-advertise-peer-urls', plan.peerUrls.join(',')])} … with its listen URLs, client URLs and certificates` +
       (isKubernetes ? ' (a static pod starts when its manifest is back in /etc/kubernetes/manifests).' : '.'),
     ...(alarms.length > 0
       ? ['Review the restored alarms: etcdctl alarm list; then etcdctl alarm disarm.']

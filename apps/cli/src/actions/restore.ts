@@ -9,6 +9,7 @@ import {
   planDataDirRestore,
   planThaw,
   readAttachments,
+  readSnapshotMembers,
   requireNotOpaqueForBump,
   requireOutputDoesNotExist,
   requireAttachmentPathsFree,
@@ -31,7 +32,6 @@ import { formatFields } from '../output/table.ts';
 import { rejectRevisionWithTime } from '../store/resolve-restore-point.ts';
 import { parsePrefixArgument } from '../store/prefix-argument.ts';
 import { withStore } from '../store/with-store.ts';
-import { buildPostRetrievalRestoreArgs } from '../thaw/later-restore.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import {
   listNextStepsForFile,
@@ -42,6 +42,7 @@ import {
   buildOtherMemberCommands,
   formatRestoredRevision,
 } from './restore-advice.ts';
+import { buildPostRetrievalRestoreArgs } from './restore-after-retrieval.ts';
 import { requireValidDestinationOptions } from './restore-option-conflicts.ts';
 import {
   formatAttachmentCount,
@@ -60,7 +61,7 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
   return withStore<ExitCode>(invocation, 'decrypt', async (store, ring) => {
     // Fails early if the key cannot decrypt.
     ring.dataPrivateKey(ring.epoch);
-    const [snapshotReference] = invocation.arguments as [string];
+    const [snapshotReference = 'latest'] = invocation.arguments;
     const prefix = parsePrefixArgument(invocation, 1);
     const restorePoint = await selectRestorePoint(
       { store, ring },
@@ -78,14 +79,9 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     if (fileBumpOptions?.isInFile === true) requireNotOpaqueForBump(snapshot.summary);
     if (dataDir !== undefined && onlyPrintsThawPlan !== true)
       await planDataDirWithEtcdutlFallback(snapshot, dataDir, invocation);
-    const postRetrievalArguments = buildPostRetrievalRestoreArgs(
-      invocation,
-      snapshotReference,
-      snapshot.summary.id,
-    );
     const retrievalExitCode = await thawIfNeeded(buildThawRequest(snapshot, invocation), {
       ...invocation,
-      words: postRetrievalArguments,
+      words: buildPostRetrievalRestoreArgs(invocation, snapshot),
     });
     if (retrievalExitCode !== undefined) return retrievalExitCode;
 
@@ -99,7 +95,9 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
       await runRecorded('attached files', () => restoreAttachmentsOnly(snapshot, invocation));
       return 0;
     }
-    const restorePlan = await planRestore(restorePoint, { ...options, ...fileBumpOptions, prefix }, signal);
+    const restorePlan = await withDefaultMembers(
+      await planRestore(restorePoint, { ...options, ...fileBumpOptions, prefix }, signal),
+    );
     report.note(`restore point: ${formatRestorePoint(restorePlan)}`);
     [
       ...restorePlan.notes.slice(restorePoint.notes.length),
@@ -117,6 +115,21 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     return 0;
   });
 };
+
+/**
+ * Sets the members from which a restored member takes its name and peer URLs. An imported file has them only in its
+ * database. A restore of one prefix gets none, because the original members keep serving the other keys.
+ */
+async function withDefaultMembers(plan: RestorePlan): Promise<RestorePlan> {
+  const { snapshot } = plan;
+  const { summary, keySubset } = snapshot;
+  if (keySubset === undefined && summary.etcd.members.length > 0) return plan;
+  const members = (keySubset === undefined ? await readSnapshotMembers(snapshot) : []).map((member) => ({
+    ...member,
+    peerUrls: [...member.peerUrls],
+  }));
+  return { ...plan, snapshot: { ...snapshot, summary: { ...summary, etcd: { ...summary.etcd, members } } } };
+}
 
 /** Returns a retrieval request for the chunks that this restore reads. */
 function buildThawRequest(

@@ -19,6 +19,9 @@ const MADE_REPEATABLE = [
   'export -n VALUE',
 ];
 
+/** Forms whose first argument was required in a release, and is optional today. */
+const MADE_OPTIONAL = ['restore SNAPSHOT', 'restore SNAPSHOT [PREFIX]'];
+
 /** Users' scripts and systemd units rely on these names. */
 it('the command line has every command, argument, flag and variable that was released', () => {
   const lines = allCommands.flatMap(({ name, arguments: given, options }) => [
@@ -36,5 +39,6 @@ it('the command line has every command, argument, flag and variable that was rel
     }),
   ]);
   lines.push(...MADE_REPEATABLE.filter((line) => lines.includes(line.replace('VALUE', 'VALUE …'))));
+  lines.push(...MADE_OPTIONAL.filter((line) => lines.includes(line.replace('SNAPSHOT', '[SNAPSHOT]'))));
   expect(compareWithReleased('command-line', lines)).toEqual({ gone: [], toBeAdded: [] });
 });

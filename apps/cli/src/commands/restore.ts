@@ -90,7 +90,7 @@ requests the retrieval. Run the command again to see the progress; it restores o
 With PREFIX, it restores only the keys under that prefix as a separate cluster, such as one tenant of a
 shared etcd. Users and roles are left out.`,
   arguments: [
-    snapshotArgument,
+    { ...snapshotArgument, name: '[SNAPSHOT]', about: `${snapshotArgument.about} (default: latest)` },
     {
       name: '[PREFIX]',
       about: 'only keys under this prefix, such as /tenant-a/ (default: all)',

@@ -2,7 +2,7 @@ import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type KeyPair, formatKey } from '@etcd-kloset/inspect';
 import { type Invocation } from '../commands/command.ts';
 import { writeBackOptions } from '../commands/write-back.ts';
-import { toFlagName } from '../options/option.ts';
+import { copyCommandLineOptionsExcept } from '../options/typed-options.ts';
 import { formatShellCommand } from '../output/shell-command.ts';
 import { buildOwnerKeyArguments, buildStoreArguments } from '../store/open-keys-from-options.ts';
 import { PROGRAM } from '../version.ts';
@@ -39,7 +39,7 @@ export function buildResumeCommand(
   return formatShellCommand([
     ...[PROGRAM, 'write-back', id, '--revision', String(revision), '--resume', backup.id],
     ...['--cluster', cluster],
-    ...copyCommandLineOptionsExcept(words, ['cluster', 'revision', 'time', 'resume']),
+    ...copyCommandLineOptionsExcept(writeBackOptions, words, ['cluster', 'revision', 'time', 'resume']),
     ...buildKeyArguments(keys),
   ]);
 }
@@ -74,7 +74,7 @@ export function buildUndoCommand(
     '--delete-extra',
     '--with-leases',
     ...['--cluster', backup.cluster],
-    ...copyCommandLineOptionsExcept(words, OPTIONS_OMITTED_FROM_UNDO),
+    ...copyCommandLineOptionsExcept(writeBackOptions, words, OPTIONS_OMITTED_FROM_UNDO),
     ...buildKeyArguments(keys),
   ]);
 }
@@ -82,31 +82,6 @@ export function buildUndoCommand(
 /** Adds `--` if a key starts with a dash and would be parsed as an option. */
 function buildKeyArguments(keys: readonly string[]): readonly string[] {
   return keys.some((key) => key.startsWith('-')) ? ['--', ...keys] : keys;
-}
-
-/** Returns the options from the command line as they were typed, except those in `excludedOptions`. */
-function copyCommandLineOptionsExcept(
-  words: readonly string[],
-  excludedOptions: readonly OptionName[],
-): string[] {
-  const keptWords: string[] = [];
-  const options = Object.entries(writeBackOptions) as [OptionName, (typeof writeBackOptions)[OptionName]][];
-  for (let index = 0; index < words.length && words[index] !== '--'; index++) {
-    const word = words[index]!;
-    const [flag = ''] = word.split('=', 1);
-    const matchingOption = options.find(
-      ([name, { letter, aliases }]) =>
-        flag === `-${letter ?? ''}` ||
-        [name, ...aliases].map(toFlagName).some((each) => flag === each || flag === `--no-${each.slice(2)}`),
-    );
-    if (matchingOption === undefined) continue;
-    const [name, { kind }] = matchingOption;
-    const isValueInNextArgument = kind !== 'flag' && !word.includes('=');
-    if (!excludedOptions.includes(name))
-      keptWords.push(word, ...(isValueInNextArgument ? words.slice(index + 1, index + 2) : []));
-    if (isValueInNextArgument) index++;
-  }
-  return keptWords;
 }
 
 /** Explains how to restore Kubernetes objects through the API server instead. */

@@ -52,7 +52,7 @@ export {
   type StoredAlarm,
   parseLeaseTtls,
   readStoredLeaseTtls,
-  readStoredMembers,
+  readSnapshotMembers,
   type StoredState,
   isAlarmRestored,
   readAlarmsAndAuthState,

@@ -13,7 +13,7 @@ export interface CommandArguments {
   follow: readonly [];
   import: readonly [string];
   revert: readonly [string?];
-  restore: readonly [string, string?];
+  restore: readonly [string?, string?];
   recover: readonly [string?];
   'write-back': readonly [string, ...string[]];
   drill: readonly [string?];

@@ -11,6 +11,8 @@ import { type ApiHost, KubernetesChecks } from './kubernetes-checks.ts';
 
 const POLL_MS = 2000;
 const REPEAT_NOTE_MS = 5000;
+/** A starting cluster answers with errors, which are shown only once the wait has lasted longer than this. */
+const NORMAL_WAIT_MS = 60_000;
 const TIMEOUT_MS = 300_000;
 /**
  * The default timeout if only etcd is checked, because there is no Kubernetes and no backup unit. It is zero, because
@@ -59,8 +61,9 @@ export async function pollChecksUntilPassOrTimeout(
     firstApiHost && new KubernetesChecks([firstApiHost, ...otherApiHosts], excludedMemberNames, newNodes);
   const backupUnits = await listBackupServiceUnits(hosts);
   const isEtcdOnly = kubernetesChecker === undefined && backupUnits.length === 0;
+  const startMs = Date.now();
   const deadlineMs =
-    Date.now() + (timeoutMs ?? (isEtcdOnly && !isEtcdStarting ? ETCD_ONLY_TIMEOUT_MS : TIMEOUT_MS));
+    startMs + (timeoutMs ?? (isEtcdOnly && !isEtcdStarting ? ETCD_ONLY_TIMEOUT_MS : TIMEOUT_MS));
   let etcdCheckResult: EtcdCheck | undefined;
   let lastNotedCheckAndTime = { check: '', at: 0 };
   const runRound = async (): Promise<Check[] | undefined> => {
@@ -87,7 +90,8 @@ export async function pollChecksUntilPassOrTimeout(
       failedCheck.name !== lastNotedCheckAndTime.check ||
       Date.now() - lastNotedCheckAndTime.at > REPEAT_NOTE_MS
     ) {
-      report.note(`waiting for the ${failedCheck.name} check: ${failedCheck.detail}`);
+      const reason = Date.now() - startMs > NORMAL_WAIT_MS ? `: ${failedCheck.detail}` : '';
+      report.note(`waiting for the ${failedCheck.name} check${reason}`);
       lastNotedCheckAndTime = { check: failedCheck.name, at: Date.now() };
     }
     return undefined;

@@ -13,6 +13,8 @@ export interface DiagnosedHost {
 export interface ClusterFacts {
   /** The inspected hosts that have a member. Blank hosts are not among them. */
   readonly hosts: readonly DiagnosedHost[];
+  /** The voters whose hosts were inspected and are blank. They have lost their data. */
+  readonly blankVoters: readonly string[];
   /** The voters on the hosts that were not inspected. */
   readonly otherVoters: readonly { readonly name: string; readonly isRunning: Probe }[];
   /** The last good backup of this cluster, if one is known. */

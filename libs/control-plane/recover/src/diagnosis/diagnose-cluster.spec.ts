@@ -10,6 +10,7 @@ const identify = (name: string) => ({
 });
 
 interface Faults {
+  readonly blank?: readonly string[];
   readonly damaged?: readonly string[];
   readonly stopped?: readonly string[];
   readonly expired?: readonly string[];
@@ -17,10 +18,10 @@ interface Faults {
 }
 
 function diagnose(
-  { damaged = [], stopped = [], expired = [], alarm }: Faults,
+  { blank = [], damaged = [], stopped = [], expired = [], alarm }: Faults,
   facts: Partial<ClusterFacts> = {},
 ): Diagnosis {
-  const running = NAMES.filter((name) => ![...damaged, ...stopped].includes(name));
+  const running = NAMES.filter((name) => ![...blank, ...damaged, ...stopped].includes(name));
   const members = NAMES.map((name) => ({
     ...identify(name),
     status: running.includes(name) ? { revision: 9 } : undefined,
@@ -30,7 +31,7 @@ function diagnose(
     members,
     alarms: alarm === undefined ? [] : [{ type: alarm }],
   };
-  const hosts = NAMES.map((name) => ({
+  const hosts = NAMES.filter((name) => !blank.includes(name)).map((name) => ({
     name,
     member: { ...identify(name), kind: 'systemd', unit: 'etcd.service' },
     state: {
@@ -46,6 +47,7 @@ function diagnose(
   }));
   return diagnoseCluster({
     hosts: hosts as unknown as DiagnosedHost[],
+    blankVoters: blank,
     otherVoters: [],
     backup: undefined,
     intrusion: undefined,
@@ -57,6 +59,35 @@ function diagnose(
 }
 
 const listProblems = (diagnosis: Diagnosis): string[] => diagnosis.map(({ problem }) => problem);
+
+describe('a voter whose host is blank', () => {
+  it('cannot return to the quorum, so the only step is the recovery from the survivor', () => {
+    expect(diagnose({ blank: ['cp1', 'cp3'] })).toMatchObject([
+      {
+        detail: expect.stringMatching(/cp1 and cp3 have lost their data.*Too few members/) as string,
+        steps: [{ command: 'recover --from-member' }],
+      },
+    ]);
+  });
+
+  it('is not needed for the quorum if the other members can start', () => {
+    expect(formatDiagnosis(diagnose({ blank: ['cp3'], stopped: ['cp2'] }))).toMatch(
+      /Nothing is lost if a majority[^]*On cp2, start etcd again/,
+    );
+  });
+
+  it('is added again, and not rejoined, if the others serve', () => {
+    expect(diagnose({ blank: ['cp3'] })).toMatchObject([
+      { problem: 'broken-member', steps: [{ action: expect.stringContaining('member remove') as string }] },
+    ]);
+  });
+
+  it('leaves only the backup if no other voter exists', () => {
+    expect(diagnose({ blank: NAMES })).toMatchObject([
+      { problem: 'lost-data', steps: [{ action: 'Recover from a backup of this cluster' }] },
+    ]);
+  });
+});
 
 describe('the diagnosis of several faults', () => {
   it('lists a damaged member beside the expired certificate of another, and says that its renewal costs the quorum', () => {

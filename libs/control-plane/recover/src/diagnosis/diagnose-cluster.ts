@@ -32,7 +32,7 @@ function isExplained(host: DiagnosedHost): boolean {
 }
 
 function diagnoseServingCluster(facts: ClusterFacts, serving: DiagnosedHost): Finding[] {
-  const { hosts, backup } = facts;
+  const { hosts, blankVoters, backup } = facts;
   const { clusterId, members } = serving.state.cluster!;
   const apart = hosts.filter(
     ({ state }) =>
@@ -67,7 +67,8 @@ function diagnoseServingCluster(facts: ClusterFacts, serving: DiagnosedHost): Fi
     .filter(
       (listed) => !answering.includes(listed) && !hosts.some(({ member }) => isSameMember(listed, member)),
     )
-    .map(formatMemberName);
+    .map(formatMemberName)
+    .filter((name) => !blankVoters.includes(name));
   const findings = [...listDivergedMembers(facts, serving), ...listAlarmFindings(serving)];
   if (broken.length > 0)
     findings.push(
@@ -78,6 +79,17 @@ function diagnoseServingCluster(facts: ClusterFacts, serving: DiagnosedHost): Fi
         'The other members serve with a quorum, so no restore is needed.',
       ),
     );
+  if (blankVoters.length > 0)
+    findings.push({
+      problem: 'broken-member',
+      detail: `${describeBlankVoters(facts)} The other members serve with a quorum, so no restore is needed.`,
+      remedy: 'rejoin',
+      steps: [
+        {
+          action: `Remove ${formatNameList(blankVoters)} with \`etcdctl member remove\`. Then add each blank host as a new member${serving.member.kind === 'kubeadm' ? ', with `kubeadm join --control-plane`' : ''}`,
+        },
+      ],
+    });
   if (absent.length > 0) {
     const rejoinStep = {
       action: 'Start etcd there. If its data is damaged, replace it from the cluster',
@@ -172,6 +184,7 @@ function diagnoseOutage(facts: ClusterFacts): Finding[] {
   }
   const isOutageExplained =
     usable.some(isExplained) &&
+    facts.blankVoters.length === 0 &&
     hosts.every(
       (host) => isExplained(host) || (usable.includes(host) && host.state.peer.isRunning.answer === 'yes'),
     );
@@ -183,7 +196,7 @@ function diagnoseOutage(facts: ClusterFacts): Finding[] {
   const running = otherVoters.filter(
     ({ name, isRunning }) => isRunning.answer === 'yes' && !answering.some((member) => member.name === name),
   );
-  if (running.length >= computeQuorumSize(hosts.length + otherVoters.length)) {
+  if (running.length >= computeQuorumSize(countVoters(facts))) {
     const detail = `etcd runs on ${formatNames(running)}, which is a majority, so the cluster may still serve.`;
     if (hosts.length > 0 && !facts.isAsOf)
       return [describeBrokenMembers(facts, hosts, running[0]!.name, detail)];
@@ -204,6 +217,16 @@ function diagnoseOutage(facts: ClusterFacts): Finding[] {
         ];
   const finding = usable.length === 0 ? describeLostData(facts) : describeLostQuorum(facts, usable);
   return [{ ...finding, steps: [...otherHostSteps, ...finding.steps] }];
+}
+
+function countVoters({ hosts, blankVoters, otherVoters }: ClusterFacts): number {
+  return hosts.length + blankVoters.length + otherVoters.length;
+}
+
+function describeBlankVoters({ blankVoters }: ClusterFacts): string {
+  return blankVoters.length === 1
+    ? `${blankVoters[0]!} has lost its data: its host is blank.`
+    : `${formatNameList(blankVoters)} have lost their data: their hosts are blank.`;
 }
 
 function keepOff(names: readonly string[]): RemedyStep {
@@ -228,10 +251,8 @@ function hasNewestData(state: MemberState, { backup }: ClusterFacts): boolean {
   );
 }
 
-function describeLostQuorum(
-  { hosts, otherVoters, fromMemberCommand }: ClusterFacts,
-  usable: readonly DiagnosedHost[],
-): Finding {
+function describeLostQuorum(facts: ClusterFacts, usable: readonly DiagnosedHost[]): Finding {
+  const { hosts, blankVoters, otherVoters, fromMemberCommand } = facts;
   const startable = usable.filter(({ state }) => state.isLogIntact.answer !== 'no');
   if (startable.length === 0) {
     return {
@@ -256,7 +277,8 @@ function describeLostQuorum(
     return cause === undefined ? [] : ` On ${name}, ${cause}.`;
   });
   const canQuorumReturn =
-    hosts.length + otherVoters.length - damage.length >= computeQuorumSize(hosts.length + otherVoters.length);
+    hosts.length + otherVoters.length - damage.length >= computeQuorumSize(countVoters(facts));
+  if (blankVoters.length > 0) damage.push(` ${describeBlankVoters(facts)}`);
   return {
     problem: 'lost-quorum',
     detail: `etcd has no quorum, but the data on ${formatNames(startable)} is intact.${damage.join('')} ${
@@ -276,13 +298,15 @@ function describeLostQuorum(
   };
 }
 
-function describeLostData({ hosts, backup }: ClusterFacts): Finding {
+function describeLostData(facts: ClusterFacts): Finding {
+  const { hosts, blankVoters, backup } = facts;
   const hostsByCause = Map.groupBy(
     hosts,
     ({ state }) =>
       describeDamage(state) ?? `the data ends at revision ${formatCount(findHighestMemberRevision(state))}`,
   );
   const causes = Array.from(hostsByCause, ([cause, group]) => ` On ${formatNames(group)}, ${cause}.`);
+  if (blankVoters.length > 0) causes.push(` ${describeBlankVoters(facts)}`);
   return {
     problem: 'lost-data',
     detail: `No inspected host has the cluster's current data.${causes.join('')}`,

@@ -2,7 +2,7 @@
 import { formatNameList } from '@etcd-kloset/errors';
 import { hasControlPlanePods } from '../host/host-control.ts';
 import { type Journal } from '../host/journal.ts';
-import { suggestRecoverForSameHosts } from './commands.ts';
+import { suggestRecoverForSameHosts, suggestRecoveryOfJournal } from './commands.ts';
 import { type Participant } from './participants.ts';
 import { type Session } from './session.ts';
 
@@ -16,13 +16,14 @@ export function registerRecoveryFailureAdvice(
   isOtherStore = false,
 ): void {
   session.report.adviseOnFailure(() => {
-    if (!participants.some(({ hasJournal }) => hasJournal)) return 'No host was stopped or changed.';
-    const { store, storeId, keyFile, passphraseFile } = session.repeatedOptions;
+    if (!participants.some(({ hasJournal }) => hasJournal))
+      return `No host was stopped or changed.\nTo try again: ${suggestRecoveryOfJournal(session, participants[0]!.journal)}`;
+    const { store, storeId, keyFile, keyCommand, passphraseFile } = session.repeatedOptions;
     const { cluster, asOf } = participants[0]!.journal.choices;
     const storeOptions = isOtherStore ? { store: 'STORE' } : { store, storeId };
     return [
       describeRecoveryState(participants),
-      `To resume the recovery: ${suggestRecoverForSameHosts(session, { ...storeOptions, asOf, cluster, keyFile, passphraseFile })}`,
+      `To resume the recovery: ${suggestRecoverForSameHosts(session, { ...storeOptions, asOf, cluster, keyFile, keyCommand, passphraseFile })}`,
       `To undo it: ${suggestRecoverForSameHosts(session, { undo: true })}`,
     ].join('\n');
   });
@@ -37,7 +38,7 @@ function describeRecoveryState(participants: readonly Participant[]): string {
     hasControlPlanePods(host) && !completedSteps.includes('clients');
   if (journals.every(({ state }) => state === 'done'))
     return `The recovered data is still in use on ${hostNamesText}.`;
-  if (journals[0]!.way === 'snapshot' && !haveAllCompletedStep('files'))
+  if (!haveAllCompletedStep('files') && !journals.some(({ done }) => done.includes('stop for saving')))
     return `Nothing was stopped on ${hostNamesText}, and etcd still has its old data.`;
   if (!haveAllCompletedStep('start'))
     return `THE CLUSTER IS DOWN: ${describeStoppedPrograms(journals)} stopped or stopping on ${hostNamesText}, and a reboot does not start them. The old data is kept.`;

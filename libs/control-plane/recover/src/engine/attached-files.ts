@@ -216,7 +216,8 @@ export class AttachedFiles {
           controlPlaneFiles.controlPlane?.apiServer.advertiseAddress,
         ) &&
         controlPlaneFiles.origin === undefined);
-    if (!runsOnlyEtcd) return compareSet(host, controlPlaneFiles, selectFiles);
+    // An upgrade renews every certificate, so in a rollback the differing files are no news.
+    if (!runsOnlyEtcd) return compareSet(host, controlPlaneFiles, selectFiles, replacedFiles.length === 0);
     // Such a host must get neither the keys of Kubernetes, nor an authority's key that it was never given.
     const etcdFiles = await this.readHostFiles(
       'earlier',
@@ -280,10 +281,16 @@ async function compareSet(
   host: Pick<Host, 'name' | 'operations'>,
   hostFileSet: HostFileSet | undefined,
   selectFiles: (hostFileSet: HostFileSet) => readonly AttachedFile[],
+  listsDifferingFiles = true,
 ): Promise<FileComparison> {
   if (hostFileSet === undefined) return NO_FILES;
   const { summary, laterCopyWarning } = hostFileSet;
-  const { missing, lines } = await compareAttachedFilesWithHost(host, selectFiles(hostFileSet), summary.id);
+  const { missing, lines } = await compareAttachedFilesWithHost(
+    host,
+    selectFiles(hostFileSet),
+    summary.id,
+    listsDifferingFiles,
+  );
   return {
     missing,
     lines: laterCopyWarning === undefined ? lines : [...lines, `Warning: ${laterCopyWarning}`],
@@ -295,6 +302,7 @@ export async function compareAttachedFilesWithHost(
   { name: host, operations }: Pick<Host, 'name' | 'operations'>,
   files: readonly AttachedFile[],
   snapshotId: string,
+  listsDifferingFiles = true,
 ): Promise<FileComparison> {
   const comparison = await operations.compareFiles(
     files.map((file) => ({ ...file, bytes: new Uint8Array(0) })),
@@ -311,7 +319,7 @@ export async function compareAttachedFilesWithHost(
       ...describeFiles(`The recovery gives ${host} the attached files that it lacks`, comparison.missing),
       ...describeFiles(
         `It leaves ${formatCountWithNoun(differingFileNames.length, 'file')} on ${host} unchanged, although the backup has other content`,
-        differingFileNames,
+        listsDifferingFiles ? differingFileNames : [],
       ),
       ...describeFiles(
         'Not restored, because they are outside the folders of every preset',

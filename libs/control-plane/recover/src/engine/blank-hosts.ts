@@ -1,6 +1,6 @@
 /* Turns the attached files of a lost host into those of a blank host, which has another name and address. */
-import { suggestCommand } from '@etcd-kloset/errors';
-import { type AttachedFile } from '@etcd-kloset/restore';
+import { CONFIG_FILES, CONFIG_FOLDER } from '@etcd-kloset/hosts';
+import { type AttachedFile, describeHowToProtectNewHosts } from '@etcd-kloset/restore';
 import { replaceEtcdServers } from '../host/api-server-host.ts';
 import { type AttachedLayout, detectAttachedLayout } from '../host/attached-layout.ts';
 import { describeMissingMounts, listOtherPods } from '../host/attached-pods.ts';
@@ -17,6 +17,7 @@ import {
 import { checkBlankHost } from './blank-host-requirements.ts';
 import { type Host } from './hosts.ts';
 import { getNewClusterTitleAndMembers } from './other-host-instructions.ts';
+import { type Participant } from './participants.ts';
 import { type Session } from './session.ts';
 
 interface LostHost extends AttachedLayout {
@@ -150,30 +151,20 @@ export function describeReplacement(
   return `${hostName} is blank and becomes the ${role} ${name} at ${address}, with ${certificates}${files}.${replacements}${advice}`;
 }
 
-export function listStepsAfterReplacement(
-  {
-    options: { ssh, apiServers },
-    repeatedOptions: { store, storeId, keyFile, passphraseFile, sshProgram },
-  }: Session,
-  cluster: string,
+export async function listStepsAfterReplacement(
+  session: Session,
+  participants: readonly Participant[],
   newHosts: readonly NewHostSetup[],
   lostMembers: readonly string[],
-): string[] {
+): Promise<string[]> {
+  const { apiServers } = session.options;
   if (newHosts.length === 0) return [];
   const isStacked = newHosts.every(
     ({ hasControlPlane, hasEtcdPod }) => hasControlPlane !== false && hasEtcdPod !== false,
   );
-  const setupOptions = {
-    ssh: [...apiServers, ...ssh].join(','),
-    store,
-    storeId,
-    cluster,
-    keyFile,
-    passphraseFile,
-    sshProgram,
-  };
+  const { action, command } = await describeProtection(session, participants);
   return [
-    `The new hosts take no backups. If \`setup\` protected the old ones, run it again, and add your channels: ${suggestCommand('setup', [], setupOptions)}`,
+    `Unless the services back up this cluster, the new hosts take no backups. ${action}: ${command}`,
     ...(lostMembers.length === 0
       ? []
       : [
@@ -184,6 +175,31 @@ export function listStepsAfterReplacement(
               : "Before the next upgrade, put etcd's new endpoints into your inventory, and into kubeadm's configuration: kubectl -n kube-system edit configmap kubeadm-config",
         ]),
   ];
+}
+
+async function describeProtection(
+  { options, storeOptions, storeKind, repeatedOptions: { member, sshProgram } }: Session,
+  participants: readonly Participant[],
+): Promise<ReturnType<typeof describeHowToProtectNewHosts>> {
+  const { store: storeId, cluster } = participants[0]!.journal.choices;
+  const isInstalled = await Promise.all(
+    participants.map(({ operations }) =>
+      operations.hasFile(`${CONFIG_FOLDER}/${CONFIG_FILES.settings}`).catch(() => false),
+    ),
+  );
+  return describeHowToProtectNewHosts(
+    // A resumed recovery may not know its store.
+    storeKind ?? 's3',
+    {
+      ssh: [...options.apiServers, ...options.ssh].join(','),
+      member,
+      sshProgram,
+      ...storeOptions,
+      storeId,
+      cluster,
+    },
+    participants.find((_, at) => isInstalled[at])?.name,
+  );
 }
 
 function adapt(lostHost: LostHost, { name, address }: HostIdentity): ReturnType<typeof adaptFilesToNewHost> {

@@ -9,13 +9,13 @@ import {
   type InitialCluster,
   type KnownMember,
   parseInitialCluster,
-  readStoredMembers,
+  readSnapshotMembers,
 } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 import { type MemberState } from '../host/inspect-host.ts';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
-import { formatMemberName, isSameMember } from '../host/members.ts';
+import { computeQuorumSize, formatMemberName, isSameMember, type OldMember } from '../host/members.ts';
 import { type PlanChoices } from '../recovery-plan.ts';
 import { type UnreachableHost, unreachableError } from '../ssh/connect-to-hosts.ts';
 import { type Participant } from './participants.ts';
@@ -28,7 +28,7 @@ export interface OldMembers {
   /**
    * Every member that any source mentions. One that is not in the new cluster could keep running on old data.
    */
-  readonly all: readonly KnownMember[];
+  readonly all: readonly OldMember[];
 }
 
 /**
@@ -63,12 +63,21 @@ export async function findOldMembers(
     newestSnapshot?.etcd.members ?? (snapshot === undefined ? [] : await readSnapshotMembers(snapshot));
   // If member ids match, the database and the snapshot are of the same cluster, and the newer one is used.
   // Otherwise the database was created from scratch, and the snapshot is used.
+  const backupRevision = newestSnapshot?.revision ?? Infinity;
   const isDatabaseNewerThanBackup =
     typeof memberDataOrProblem !== 'string' &&
     newestBackupMembers.some(({ id }) =>
       databaseMembers.some((databaseMember) => databaseMember.id === id),
     ) &&
-    memberDataOrProblem.writtenAt.getTime() > Date.parse(newestSnapshot?.time ?? '');
+    // A change of the membership does not raise the revision.
+    (memberDataOrProblem.revision > backupRevision ||
+      (memberDataOrProblem.revision === backupRevision &&
+        memberDataOrProblem.writtenAt.getTime() > Date.parse(newestSnapshot!.time)));
+  const latestMembership =
+    isDatabaseNewerThanBackup || newestBackupMembers.length === 0 ? databaseMembers : newestBackupMembers;
+  const removedMembers = [snapshotMembers, newestBackupMembers].flatMap((earlier) =>
+    listRemovedMembers(earlier, latestMembership),
+  );
   const allMembers = [
     ...liveMembers,
     ...databaseAndSnapshotMembers,
@@ -88,24 +97,31 @@ export async function findOldMembers(
     }));
   return {
     inDatabase: correctNamesAndLearnerFlags(databaseMembers),
-    latestMembership: correctNamesAndLearnerFlags(
-      isDatabaseNewerThanBackup || newestBackupMembers.length === 0 ? databaseMembers : newestBackupMembers,
+    latestMembership: correctNamesAndLearnerFlags(latestMembership),
+    all: listUniqueMembers(correctNamesAndLearnerFlags(allMembers)).map((member) =>
+      removedMembers.some(({ id }) => id === member.id) ? { ...member, isRemoved: true } : member,
     ),
-    all: listUniqueMembers(correctNamesAndLearnerFlags(allMembers)),
   };
 }
 
 /**
- * Reads the members from the snapshot's database. Returns none if they are unreliable: a `--from-member`
- * snapshot of an earlier release lists only one member, and a database of etcd 3.5 or older may lack names.
+ * Lists the members of an earlier list that the same cluster has removed since. A missing majority does not count,
+ * because `etcd --force-new-cluster` drops members that can still form a quorum on their old data.
  */
-export async function readSnapshotMembers(snapshot: OpenedSnapshot): Promise<readonly KnownMember[]> {
-  const members = 'recovered-from' in snapshot.summary.labels ? [] : await readStoredMembers(snapshot);
-  // Treat all members as voters. A snapshot has no raft log that could correct a stale learner flag, and leaving a
-  // voter out is worse than promoting a learner.
-  return members.every(({ name }) => name !== '')
-    ? members.map((member) => ({ ...member, learner: false }))
-    : [];
+function listRemovedMembers(earlier: readonly KnownMember[], latest: readonly KnownMember[]): KnownMember[] {
+  const isSameCluster = earlier.some(({ id }) => latest.some((member) => member.id === id));
+  const missing = earlier.filter((member) => !latest.some((remaining) => isSameMember(remaining, member)));
+  return isSameCluster && missing.length < computeQuorumSize(earlier.length) ? missing : [];
+}
+
+/** The host with the newest data decides the membership. The other hosts only add members that it does not know. */
+export function mergeOldMembers(ofNewestHost: OldMembers, ofAllHosts: readonly OldMembers[]): OldMembers {
+  return { ...ofNewestHost, all: listUniqueMembers([ofNewestHost, ...ofAllHosts].flatMap(({ all }) => all)) };
+}
+
+/** Whether the member could form a second cluster if a recovery leaves it out. */
+export function mayHaveOldData({ isRemoved }: OldMember): boolean {
+  return isRemoved !== true;
 }
 
 function listJournalMembers(journal: Journal): readonly KnownMember[] {
@@ -165,10 +181,10 @@ export function chooseNewMembers(
 
 /** Returns the old members that will not be in the new cluster. They could keep running on their old data. */
 export function listExcludedMembers(
-  allMembers: readonly KnownMember[],
+  allMembers: readonly OldMember[],
   members: ReadonlyMap<string, readonly string[]>,
   { name, peerUrls }: Pick<RecoverableMember, 'name' | 'peerUrls'>,
-): readonly KnownMember[] {
+): readonly OldMember[] {
   const newClusterMembers = [...members, [name, peerUrls] as const].map(([memberName, urls]) => ({
     name: memberName,
     peerUrls: urls,
@@ -260,7 +276,7 @@ export async function requireExcludedMembersStopped(
   });
 }
 
-export function listUniqueMembers(members: readonly KnownMember[]): readonly KnownMember[] {
+function listUniqueMembers(members: readonly OldMember[]): readonly OldMember[] {
   return members
     .filter(
       (member, at) => !members.slice(0, at).some((earlierMember) => isSameMember(earlierMember, member)),

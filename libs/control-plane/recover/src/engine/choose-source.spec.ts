@@ -50,6 +50,7 @@ describe('an etcd that serves below the revision of its snapshot', () => {
   const choice = {
     state: { data: { ...data, revision: 364 }, cluster: { quorum: true, members: [] } },
     summary,
+    point: { snapshot: { summary } },
     diagnosis: [],
     commands: { snapshot: 'recover 7f3a9c' },
     explain: (text: string) => explanations.push(text),

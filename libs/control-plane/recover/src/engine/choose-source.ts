@@ -1,24 +1,19 @@
 /* Decides between the two sources of a recovery: a restore point in the store, or the data of a member. */
-import { findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
-import {
-  askForChoice,
-  formatCount,
-  formatCountWithNoun,
-  formatTime,
-  isKlosetError,
-} from '@etcd-kloset/errors';
+import { askForChoice, formatCount, formatCountWithNoun, formatTime } from '@etcd-kloset/errors';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { listAlarmAndAuthWarnings } from '@etcd-kloset/restore';
 import { formatRestorePoint, type RestorePlan } from '@etcd-kloset/restore-plan';
-import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { formatDuration } from '@etcd-kloset/timing';
 import { type Diagnosis, recommendAgainstRecovery } from '../diagnosis/diagnosis.ts';
 import { findHighestMemberRevision, hasLostData } from '../diagnosis/member-revisions.ts';
 import { RecoverError } from '../errors.ts';
 import { type MemberState } from '../host/inspect-host.ts';
-import { type Session } from './session.ts';
+import { type NewestWriteOffer } from './restore-point.ts';
 
 export type RecoverySource = 'snapshot' | 'member';
+
+/** A source, or the newest stored write instead of the snapshot that was opened. */
+export type ChosenSource = RecoverySource | 'newest write';
 
 export interface SourceChoice {
   /** The source that the command line chose, with a restore point or with `--from-member`. */
@@ -34,8 +29,8 @@ export interface SourceChoice {
   readonly silentMembers: readonly string[];
   /** For each source, the command that selects it. */
   readonly commands: Readonly<Record<RecoverySource, string>>;
-  /** The command that restores the newest stored write, if that is newer than `point`. */
-  readonly newestWriteCommand?: string | undefined;
+  /** Set if the command names no restore point, and the change log has newer writes than `point`. */
+  readonly newestWrite?: NewestWriteOffer | undefined;
   /** Undefined if the recovery is not interactive. */
   readonly ask: ((question: string) => Promise<string>) | undefined;
   readonly explain: (text: string) => void;
@@ -43,17 +38,20 @@ export interface SourceChoice {
 }
 
 /**
- * Shows both sources and asks the operator, unless the command has chosen or only one is possible. A member's data is
- * newer than any backup, but only a backup can undo a bad write.
+ * Shows the possible sources and asks the operator, unless the command has chosen or only one is possible. The default
+ * is the source that the diagnosis recommends. A member's data is newer than any backup, but only a backup can undo a
+ * bad write.
  *
  * @throws RecoverError `recover.not-agreed`, `recover.no-member`
  */
-export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<RecoverySource> {
+export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<ChosenSource> {
   const {
     requestedSource,
     state: memberState,
+    point,
     summary,
     commands: commandBySource,
+    newestWrite,
     ask,
     explain,
     isJson = false,
@@ -81,120 +79,142 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
       isJson,
     );
   }
-  if (hasLostData(memberState, summary)) return chooseSourceAfterDataLoss(sourceInputs, summary!);
-  if (requestedSource !== undefined) return requestedSource;
+  const isDataLost = hasLostData(memberState, summary);
+  if (isDataLost) explain(describeDataLoss(sourceInputs, summary!));
+  if (requestedSource === 'member') return 'member';
+  if (requestedSource === 'snapshot') return chooseRestorePoint(point!.snapshot.summary, sourceInputs);
+  if (isDataLost) {
+    // A wrong `--cluster` looks the same as lost data, so a run with `--yes` must still name the snapshot.
+    if (ask !== undefined) return chooseRestorePoint(summary!, sourceInputs);
+    throw new RecoverError('recover.not-agreed', 'this etcd has lost data, and no snapshot was named', {
+      advice:
+        newestWrite === undefined
+          ? `Recover from the snapshot: ${commandBySource.snapshot}`
+          : `Recover the newest stored write: ${newestWrite.command}\nOr only the snapshot: ${commandBySource.snapshot}`,
+    });
+  }
   if (memberState.cluster?.quorum === true) {
     throw new RecoverError(
       'recover.not-agreed',
       'this cluster is serving, so it needs no recovery unless you want to roll it back',
       {
-        advice: `To roll it back to ${formatRestorePoint(sourceInputs.point!)}, run: ${commandBySource.snapshot}`,
+        advice: `To roll it back to ${formatRestorePoint(point!)}, run: ${commandBySource.snapshot}`,
       },
     );
   }
-  if (!isMemberDataReadable) return 'snapshot';
-  explain(formatRecoverySourceChoices(sourceInputs));
-  if (ask === undefined) {
-    throw new RecoverError(
-      'recover.not-agreed',
-      'you can recover from a member or from a snapshot, and the command chose neither',
-      {
-        advice: !isJson
-          ? 'Nothing was changed. Next: follow the steps of the diagnosis in their order.'
-          : `Run: ${rankSources(sourceInputs.diagnosis)
-              .flatMap((source) =>
-                source === 'snapshot'
-                  ? [sourceInputs.newestWriteCommand ?? [], commandBySource.snapshot].flat()
-                  : commandBySource.member,
-              )
-              .join('\nor:  ')}`,
-      },
-    );
-  }
-  const source = await askForChoice(
-    ask,
-    'Recover from this member or from the snapshot? [member/snapshot] ',
-    ['member', 'snapshot'],
+  if (!isMemberDataReadable) return chooseRestorePoint(point!.snapshot.summary, sourceInputs);
+  const offers = listOffers(sourceInputs);
+  explain(formatOffersWithAdvice(sourceInputs, offers));
+  if (ask !== undefined) return askForOffer(ask, offers);
+  throw new RecoverError(
+    'recover.not-agreed',
+    'you can recover from a member or from a snapshot, and the command chose neither',
+    {
+      advice: isJson
+        ? `Run: ${offers.map(({ command }) => command).join('\nor:  ')}`
+        : 'Nothing was changed. Next: follow the steps of the diagnosis in their order.',
+    },
   );
-  if (source !== undefined) return source;
-  throw new RecoverError('recover.not-agreed', 'no source was chosen, so nothing was changed');
 }
 
-/**
- * Chooses the recovery source for an etcd that has lost data. A wrong `--cluster` looks the same as lost data, so a run
- * with `--yes` must still name the snapshot.
- */
-function chooseSourceAfterDataLoss(
-  {
-    requestedSource,
-    state: memberState,
-    commands: commandBySource,
-    newestWriteCommand,
-    ask,
-    explain,
-  }: SourceChoice,
-  { id, time, revision }: SnapshotSummary,
-): RecoverySource {
+/** If no member's data is an option, asks whether to restore the newest stored write or only the snapshot. */
+export async function chooseRestorePoint(
+  { id, revision, time }: SnapshotSummary,
+  { newestWrite, ask, explain }: Pick<SourceChoice, 'newestWrite' | 'ask' | 'explain'>,
+): Promise<ChosenSource> {
+  if (newestWrite === undefined || ask === undefined) return 'snapshot';
+  const offers: Offer[] = [
+    describeNewestWrite(newestWrite),
+    {
+      source: 'snapshot',
+      description: `From snapshot ${id}: revision ${formatCount(revision)} of ${formatTime(time)}.`,
+    },
+  ];
   explain(
-    `\nThis etcd has lost data. It is at revision ${formatCount(findHighestMemberRevision(memberState))}, but snapshot ${id} of ${formatTime(time)} has ` +
-      `revision ${formatCount(revision)}: it started empty after the snapshot, or was rolled back.` +
-      `${requestedSource === 'member' ? ' --from-member keeps that loss. Omit it to recover from the backup.' : ''}\n`,
+    [
+      '',
+      ...formatOffers(offers, false),
+      'To undo a mistake, cancel and give a time before it with --time.',
+      '',
+    ].join('\n'),
   );
-  if (requestedSource !== undefined) return requestedSource;
-  if (ask !== undefined) return 'snapshot';
-  throw new RecoverError('recover.not-agreed', 'this etcd has lost data, and no snapshot was named', {
-    advice:
-      newestWriteCommand === undefined
-        ? `Recover from the snapshot: ${commandBySource.snapshot}`
-        : `Recover the newest stored write: ${newestWriteCommand}\nOr only the snapshot: ${commandBySource.snapshot}`,
-  });
+  return askForOffer(ask, offers);
+}
+
+interface Offer {
+  readonly source: ChosenSource;
+  readonly description: string;
+  readonly command?: string;
+}
+
+async function askForOffer(
+  ask: NonNullable<SourceChoice['ask']>,
+  offers: readonly Offer[],
+): Promise<ChosenSource> {
+  const numbers = offers.map((_, at) => String(at + 1));
+  const question = `Recover from (${numbers.slice(0, -1).join(', ')} or ${numbers.length}) [1]: `;
+  return offers[Number((await askForChoice(ask, question, numbers)) ?? 1) - 1]!.source;
+}
+
+function describeDataLoss(
+  { requestedSource, state: memberState }: SourceChoice,
+  { id, time, revision }: SnapshotSummary,
+): string {
+  return (
+    `\nThis etcd has lost data. It is at revision ${formatCount(findHighestMemberRevision(memberState))}, but snapshot ${id} of ${formatTime(time)} has ` +
+    `revision ${formatCount(revision)}: it started empty after the snapshot, or was rolled back.` +
+    `${requestedSource === 'member' ? ' --from-member keeps that loss. Omit it to recover from the backup.' : ''}\n`
+  );
 }
 
 /** Lists the source that loses least first. */
-function rankSources(diagnosis: Diagnosis): RecoverySource[] {
-  return diagnosis.some(({ remedy }) => remedy === 'snapshot')
-    ? ['snapshot', 'member']
-    : ['member', 'snapshot'];
+function listOffers({ diagnosis, state, point, commands, newestWrite }: SourceChoice): Offer[] {
+  const isBackupNewer = diagnosis.some(({ remedy }) => remedy === 'snapshot');
+  const member: Offer = {
+    source: 'member',
+    description: `From this member: ${describeRecoveryFromMember(state, isBackupNewer)}`,
+    command: commands.member,
+  };
+  const restorePoints: Offer[] = [
+    ...(newestWrite === undefined ? [] : [describeNewestWrite(newestWrite)]),
+    {
+      source: 'snapshot',
+      description: `From snapshot ${point!.snapshot.summary.id}: ${describeRestorePointAndLoss(state, point!)}`,
+      command: commands.snapshot,
+    },
+  ];
+  return isBackupNewer ? [...restorePoints, member] : [member, ...restorePoints];
 }
 
-function formatRecoverySourceChoices({
-  diagnosis,
-  state: memberState,
-  point,
-  silentMembers: unresponsiveMemberNames,
-  commands: commandBySource,
-  newestWriteCommand,
-  ask,
-}: SourceChoice): string {
-  const sources = rankSources(diagnosis);
-  const descriptions = {
-    member: `From this member: ${describeRecoveryFromMember(memberState, sources[0] !== 'member')}`,
-    snapshot: `From snapshot ${point!.snapshot.summary.id}: ${describeRestorePointAndLoss(memberState, point!)}`,
+function describeNewestWrite({ revision, time, command }: NewestWriteOffer): Offer {
+  return {
+    source: 'newest write',
+    description: `From the newest stored write: revision ${formatCount(revision)} of ${formatTime(time.toISOString())}.`,
+    command,
   };
-  const choices = sources.flatMap((source) => [
-    ...(source === 'snapshot' && newestWriteCommand !== undefined
-      ? [
-          {
-            description: `From the newest stored write: revision ${formatCount(point!.newerWrite!.revision)} of ${formatTime(point!.newerWrite!.time.toISOString())}.`,
-            command: newestWriteCommand,
-          },
-        ]
-      : []),
-    { description: descriptions[source], command: commandBySource[source] },
+}
+
+function formatOffers(offers: readonly Offer[], showsCommands: boolean): string[] {
+  return offers.flatMap(({ description, command }, at) => [
+    `${at + 1}. ${description}${at === 0 ? ' (recommended)' : ''}`,
+    ...(showsCommands ? [`    ${command!}`] : []),
   ]);
+}
+
+function formatOffersWithAdvice(
+  { diagnosis, silentMembers, ask }: SourceChoice,
+  offers: readonly Offer[],
+): string {
   const mayRestart = diagnosis.some(({ problem, steps }) => problem === 'lost-quorum' && steps.length > 1);
   return [
     '',
     ...(mayRestart ? ['Only if the quorum does not return, choose a source:'] : []),
-    ...choices.flatMap(({ description, command }, at) => [
-      `${at + 1}. ${description}${at === 0 ? ' (recommended)' : ''}`,
-      ...(ask === undefined ? [`    ${command}`] : []),
-    ]),
+    ...formatOffers(offers, ask === undefined),
     '',
-    ...(unresponsiveMemberNames.length === 0
+    ...(silentMembers.length === 0
       ? []
       : [
-          `If ${unresponsiveMemberNames.join(' and ')} are permanently lost, add --drop-other-members to make this host a single-member cluster.`,
+          `If ${silentMembers.join(' and ')} are permanently lost, add --drop-other-members to make this host a single-member cluster.`,
           '',
         ]),
   ].join('\n');
@@ -254,41 +274,4 @@ export function listMemberAlarmAndAuthWarnings({
     cluster?.alarms?.map(({ memberId, type }) => ({ memberId, alarm: type })) ??
     memberDataOrProblem.state.alarms;
   return listAlarmAndAuthWarnings({ ...memberDataOrProblem.state, alarms }, 'member');
-}
-
-/**
- * In an interactive recovery without a restore point, asks whether to restore the newest stored write or only the
- * latest snapshot.
- *
- * @returns whether the operator chose the newest write
- * @throws RecoverError `recover.not-agreed` for any other answer
- */
-export async function askToRestoreNewestWrite(
-  { options, ask, requireStore, report, signal }: Session,
-  beforeQuestion?: (snapshot: OpenedSnapshot) => Promise<void>,
-): Promise<boolean> {
-  const isRestorePointGiven =
-    (options.reference ?? options.time ?? options.revision ?? options.recoveryPlan) !== undefined;
-  if (ask === undefined || isRestorePointGiven || [options.yes, options.dryRun, options.json].includes(true))
-    return false;
-  // Ignore errors and warnings here, because the recovery opens the snapshot again and reports them then.
-  const snapshot = await requireStore()
-    .openSnapshot('latest', options.cluster, () => undefined)
-    .catch((error: unknown) => {
-      if (!isKlosetError(error)) throw error;
-      return undefined;
-    });
-  const newestWrite = snapshot && (await findNewestWriteAfterSnapshot(snapshot, signal));
-  if (snapshot === undefined || newestWrite === undefined) return false;
-  await beforeQuestion?.(snapshot);
-  const { id, revision, time } = snapshot.summary;
-  report.explain(
-    [
-      'The store has two recent restore points:',
-      `  1. the newest stored write: revision ${formatCount(newestWrite.revision)} of ${formatTime(newestWrite.time.toISOString())}`,
-      `  2. the latest snapshot, ${id}: revision ${formatCount(revision)} of ${formatTime(time)}`,
-      'To undo a mistake, cancel and give a time before it with --time.',
-    ].join('\n'),
-  );
-  return (await askForChoice(ask, 'Restore point (1 or 2) [1]: ', ['1', '2'])) !== '2';
 }

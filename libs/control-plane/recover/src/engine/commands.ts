@@ -1,6 +1,6 @@
 /* The commands that the engine suggests. */
 import { type CommandOptions, suggestCommand } from '@etcd-kloset/errors';
-import { type RestorePlan } from '@etcd-kloset/restore-plan';
+import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { type Session } from './session.ts';
 
 /**
@@ -9,12 +9,23 @@ import { type Session } from './session.ts';
  */
 export function suggestRecoverCommandForPoint(
   { options, repeatedOptions }: Session,
-  { snapshot, revision }: RestorePlan,
+  { snapshot, revision }: { readonly snapshot: string; readonly revision: number | undefined },
   extraOptions: CommandOptions['recover'] = {},
 ): string {
   if (options.recoveryPlan !== undefined)
     return suggestCommand('recover', [], { ...repeatedOptions, ...extraOptions });
-  return suggestCommand('recover', [snapshot.summary.id], { revision, ...repeatedOptions, ...extraOptions });
+  return suggestCommand('recover', [snapshot], { revision, ...repeatedOptions, ...extraOptions });
+}
+
+/** Returns the command that begins the same recovery again. */
+export function suggestRecoveryOfJournal(session: Session, journal: Journal): string {
+  const { way, choices } = journal;
+  return way === 'member'
+    ? suggestRecoveryFromMember(session, choices.cluster)
+    : suggestRecoverCommandForPoint(session, {
+        snapshot: parseJournalPlan(journal).snapshot,
+        revision: choices.revision,
+      });
 }
 
 export function suggestRecoveryFromMember({ repeatedOptions }: Session, cluster: string | undefined): string {
@@ -32,6 +43,6 @@ export function suggestRecoverForSameHosts(
   { repeatedOptions }: Session,
   options: CommandOptions['recover'],
 ): string {
-  const { ssh, apiServers, sshProgram, hostRoot } = repeatedOptions;
-  return suggestCommand('recover', [], { ssh, apiServers, ...options, sshProgram, hostRoot });
+  const { ssh, apiServers, member, sshProgram, hostRoot } = repeatedOptions;
+  return suggestCommand('recover', [], { ssh, apiServers, ...options, member, sshProgram, hostRoot });
 }

@@ -1,8 +1,6 @@
 /* Collects the facts for a diagnosis, and refuses a recovery that the diagnosis advises against. */
-import { findNewestWriteAfterSnapshot } from '@etcd-kloset/catalog';
 import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
 import { type KnownMember } from '@etcd-kloset/restore';
-import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type ClusterFacts } from '../diagnosis/cluster-facts.ts';
 import { diagnoseCluster } from '../diagnosis/diagnose-cluster.ts';
 import { type Diagnosis, formatDiagnosis, recommendAgainstRecovery } from '../diagnosis/diagnosis.ts';
@@ -11,10 +9,14 @@ import { runOnAll } from '../run-on-all.ts';
 import { type RecoverySource } from './choose-source.ts';
 import { suggestRecoverForSameHosts, suggestRecoveryFromMember } from './commands.ts';
 import { type Host } from './hosts.ts';
-import { type MemberHost } from './inspect-members.ts';
+import { chooseHostWithNewestData, type MemberHost } from './inspect-members.ts';
 import { isPlanOnly, PlanOnly } from './phases.ts';
-import { openLastGoodSnapshot } from './restore-point.ts';
+import { findNewestWriteOffer, type NewestWriteOffer, openLastGoodSnapshot } from './restore-point.ts';
 import { type Session } from './session.ts';
+
+export type LastBackup = NonNullable<ClusterFacts['backup']> & {
+  readonly newestWrite: NewestWriteOffer | undefined;
+};
 
 /**
  * Finds the last good backup, whichever restore point the operator has named. Call it before the members are inspected,
@@ -23,9 +25,9 @@ import { type Session } from './session.ts';
 export async function findLastBackup(
   session: Session,
   cluster: string | undefined,
-): Promise<ClusterFacts['backup']> {
+): Promise<LastBackup | undefined> {
   if (cluster === undefined) return undefined;
-  const { options, report, repeatedOptions, signal } = session;
+  const { options, report, repeatedOptions } = session;
   // The plan has the warnings about the snapshot that is restored.
   const snapshot = await openLastGoodSnapshot({
     ...session,
@@ -33,7 +35,7 @@ export async function findLastBackup(
     report: { ...report, warn: () => undefined },
   });
   if (snapshot === undefined) return undefined;
-  const newestWrite = await findNewestWriteAfterSnapshot(snapshot, signal).catch((error: unknown) => {
+  const newestWrite = await findNewestWriteOffer(session, snapshot).catch((error: unknown) => {
     if (!isKlosetError(error)) throw error;
     report.warn(`the members cannot be compared with the change log: ${error.message}`);
     return undefined;
@@ -42,31 +44,47 @@ export async function findLastBackup(
   return {
     revision,
     newestWrite,
-    command: suggestCommand('recover', [id], { time: newestWrite && 'now', ...repeatedOptions }),
+    command: newestWrite?.command ?? suggestCommand('recover', [id], repeatedOptions),
   };
 }
 
-/** Diagnoses the cluster and prints the result. @param members the last known members of the cluster */
+/**
+ * Diagnoses the cluster and prints the result.
+ *
+ * @param hosts the hosts that have a member. It may be empty if `prober` is a blank host
+ */
 export async function reportDiagnosis(
   session: Session,
-  allHosts: readonly Pick<MemberHost, 'name' | 'operations' | 'member' | 'state' | 'newHost'>[],
+  hosts: readonly Pick<MemberHost, 'name' | 'operations' | 'member' | 'state'>[],
   {
+    prober,
+    blankHosts,
     members,
     backup,
     cluster,
     intrusion,
   }: {
     readonly intrusion?: ClusterFacts['intrusion'];
+    /** The host that probes the other voters. */
+    readonly prober: Pick<MemberHost, 'operations' | 'member'>;
+    /** The members that the blank hosts would become. */
+    readonly blankHosts: readonly Pick<KnownMember, 'name' | 'peerUrls'>[];
+    /** The last known members of the cluster. */
     readonly members: readonly KnownMember[];
     readonly backup: ClusterFacts['backup'];
     readonly cluster: string | undefined;
   },
 ): Promise<Diagnosis> {
-  const hosts = allHosts.filter(({ newHost }) => newHost === undefined);
   const others = members.filter(
     (voter) => !voter.learner && !hosts.some(({ member }) => isSameMember(member, voter)),
   );
-  const peers = await allHosts[0]!.operations.probePeers({ member: allHosts[0]!.member, others });
+  const peers = await prober.operations.probePeers({ member: prober.member, others });
+  const otherVoters = others.map((voter, at) => ({
+    name: formatMemberName(voter),
+    isRunning: peers[at]!.isRunning,
+    // A blank host can have the name of a member that still runs at another address.
+    isBlank: peers[at]!.isRunning.answer !== 'yes' && blankHosts.some((blank) => isSameMember(blank, voter)),
+  }));
   const serving = hosts.find(({ state }) => state.hasQuorum.answer === 'yes');
   const names = (serving?.state.cluster?.members ?? []).flatMap(({ name, learner, status }) =>
     learner || status === undefined ? [] : name,
@@ -81,10 +99,8 @@ export async function reportDiagnosis(
       member,
       state,
     })),
-    otherVoters: others.map((voter, at) => ({
-      name: formatMemberName(voter),
-      isRunning: peers[at]!.isRunning,
-    })),
+    blankVoters: otherVoters.flatMap(({ name, isBlank }) => (isBlank ? name : [])),
+    otherVoters: otherVoters.filter(({ isBlank }) => !isBlank),
     backup,
     intrusion,
     isAsOf: session.storeOptions.asOf !== undefined,
@@ -100,28 +116,25 @@ export async function reportDiagnosis(
   return diagnosis;
 }
 
-/** Prints a diagnosis before the operator is asked for a restore point. The plan inspects the hosts again after the answer. */
-export async function reportEarlyDiagnosis(
-  session: Session,
-  hosts: readonly Host[],
-  { summary }: Partial<OpenedSnapshot>,
-): Promise<void> {
-  const memberHosts = hosts.flatMap(({ member, ...host }) =>
-    member === undefined ? [] : [{ ...host, member }],
-  );
-  if (memberHosts.length === 0) return;
-  const backup = await findLastBackup(session, summary?.cluster);
-  const inspected = await runOnAll(session, memberHosts, async (host) => ({
-    ...host,
-    state: await host.operations.inspectMember({ member: host.member }),
-  }));
+/** Diagnoses the cluster from the hosts alone, because many faults need no backup. */
+export async function reportDiagnosisWithoutStore(session: Session, hosts: readonly Host[]): Promise<void> {
+  const inspected = (
+    await runOnAll(session, hosts, async ({ member, ...host }) =>
+      member === undefined
+        ? []
+        : [{ ...host, member, state: await host.operations.inspectMember({ member }) }],
+    )
+  ).flat();
+  if (inspected.length === 0) return;
+  const newest = chooseHostWithNewestData(inspected, undefined);
   await reportDiagnosis(session, inspected, {
-    members:
-      summary?.etcd.members ??
-      inspected.flatMap(({ state: { data } }) => (typeof data === 'string' ? [] : [data.members]))[0] ??
-      [],
-    backup,
-    cluster: summary?.cluster ?? session.options.cluster,
+    prober: newest,
+    blankHosts: hosts.flatMap(({ role, hostname }) =>
+      role === 'blank' ? { name: hostname, peerUrls: [] } : [],
+    ),
+    members: typeof newest.state.data === 'string' ? [] : newest.state.data.members,
+    backup: undefined,
+    cluster: session.options.cluster,
   });
 }
 

@@ -149,11 +149,11 @@ async function requireRestoreToolAndSpace(
 }
 
 /** Returns the host with the newest data that has not been lost, or any host if there is none. */
-export function chooseHostWithNewestData(
-  hosts: readonly MemberHost[],
+export function chooseHostWithNewestData<Inspected extends Pick<MemberHost, 'state'>>(
+  hosts: readonly Inspected[],
   summary: SnapshotSummary | undefined,
-): MemberHost {
-  const rankHost = ({ state }: MemberHost): number => {
+): Inspected {
+  const rankHost = ({ state }: Inspected): number => {
     if (typeof state.data === 'string') return 0;
     return hasLostData(state, summary) ? 1 : 2 + state.data.revision;
   };

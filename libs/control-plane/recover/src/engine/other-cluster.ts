@@ -1,10 +1,9 @@
 import { hash } from 'node:crypto';
 import { containsAnyRowFingerprint } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { type KnownMember } from '@etcd-kloset/restore';
+import { type KnownMember, readSnapshotMembers } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 import { type AttachedFiles } from './attached-files.ts';
-import { readSnapshotMembers } from './choose-members.ts';
 import { type MemberHost } from './inspect-members.ts';
 import { type Session } from './session.ts';
 

@@ -173,7 +173,7 @@ export function listStepsForOtherHosts(
   journal: Journal,
 ): string[] {
   const { storeWords: storeArguments, isServing, replacedFiles } = journal;
-  const { snapshot, cluster } = parseJournalPlan(journal);
+  const { snapshot, cluster, isEarlier, revision } = parseJournalPlan(journal);
   const waitingMemberNamesText = waitingMembers.join(' and ');
   const repeatedOptions = {
     restoreManifests: replacedFiles && true,
@@ -185,7 +185,13 @@ export function listStepsForOtherHosts(
     recoveryPlan: path.basename(planFile),
     ...repeatedOptions,
   });
-  const dropOtherMembersCommand = suggestCommand('recover', [snapshot], { dropOtherMembers: true, cluster });
+  const dropOtherMembersCommand = suggestCommand('recover', [snapshot], {
+    revision: isEarlier ? revision : undefined,
+    dropOtherMembers: true,
+    cluster,
+    ...repeatedOptions,
+    keepLeases: journal.choices.keepsLeases || undefined,
+  });
   return [
     `Copy ${planFile} to ${waitingMemberNamesText}, and run on each host in turn: ${appendStoreArguments(recoverWithPlanCommand)}`,
     ...(isServing === false

@@ -1,53 +1,52 @@
 /* Inspects the hosts, compares them with the store, and decides everything about a new recovery. No host's etcd is touched. */
 import { hash } from 'node:crypto';
-import { UsageError, suggestCommand } from '@etcd-kloset/errors';
+import { UsageError } from '@etcd-kloset/errors';
 import { type OpenedSnapshot, isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
-import {
-  formatInitialCluster,
-  type InitialCluster,
-  type KnownMember,
-  readAlarmsAndAuthState,
-  requireCompatibleTool,
-  type RestoreTool,
-} from '@etcd-kloset/restore';
+import { formatInitialCluster, type InitialCluster } from '@etcd-kloset/restore';
 import { type RevisionBumpChoices, type RestorePlan, type LeaseChoices } from '@etcd-kloset/restore-plan';
 import { type Diagnosis, type Finding } from '../diagnosis/diagnosis.ts';
 import { findHighestMemberRevision, hasLostData } from '../diagnosis/member-revisions.ts';
 import { findHighestRevisionInJournal, createSharedJournalFields } from '../host/journal.ts';
-import { formatMemberName } from '../host/members.ts';
-import { estimateRestoredDatabaseBytes } from '../host/preconditions.ts';
 import { createRecoveryPlan, type PlanChoices, type RecoveryPlan, serializePlan } from '../recovery-plan.ts';
-import { runOnAll } from '../run-on-all.ts';
-import { type AttachedFiles } from './attached-files.ts';
+import { AttachedFiles } from './attached-files.ts';
 import {
   chooseNewMembers,
   findOldMembers,
-  listExcludedMembers,
   buildInitialClusterFromHosts,
   type OldMembers,
   requireMemberInPlan,
-  requireExcludedMembersStopped,
-  listUniqueMembers,
+  mergeOldMembers,
 } from './choose-members.ts';
 import {
+  type ChosenSource,
   chooseRecoverySource,
   describeRecoveryFromMember,
   describeRestorePointAndLoss,
   listMemberAlarmAndAuthWarnings,
   type RecoverySource,
 } from './choose-source.ts';
-import { suggestRecoveryFromMember, suggestRecoverCommandForPoint } from './commands.ts';
+import {
+  suggestRecoveryFromMember,
+  suggestRecoverForSameHosts,
+  suggestRecoverCommandForPoint,
+} from './commands.ts';
 import { findLastBackup, reportDiagnosis, requireConsentToNeedlessRecovery } from './diagnose-hosts.ts';
-import { isKubernetesHost, type Hosts, requireConsentToExcludeHosts } from './hosts.ts';
+import { isKubernetesHost, type Hosts } from './hosts.ts';
 import { chooseHostWithNewestData, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
 import { planMemberLeases } from './leases.ts';
 import { isBackupOfAnotherCluster, requireConsentToOtherCluster } from './other-cluster.ts';
-import { type Participant } from './participants.ts';
-import { planRestoreToolInstallation } from './provide-tools.ts';
+import { checkHostsAndCreateParticipants, requireAllHostsOrConsent } from './plan-participants.ts';
 import { type Recovery } from './recovery-phases.ts';
-import { planRestoreForRecovery, type OpenedPoint, getFixedChoices } from './restore-point.ts';
+import {
+  getFixedChoices,
+  isRestorePointNamed,
+  type NewestWriteOffer,
+  type OpenedPoint,
+  openNewestWrite,
+  planRestoreForRecovery,
+} from './restore-point.ts';
 import { type Session } from './session.ts';
-import { compareKubernetesVersions, planReplacedFiles } from './upgrade-rollback.ts';
+import { compareKubernetesVersions } from './upgrade-rollback.ts';
 import { requireConsentToDropV2Keys } from './v2-consent.ts';
 
 /** What the operator has asked a new recovery to restore. */
@@ -69,13 +68,14 @@ export async function planRecovery(
   request: RequestedSource,
 ): Promise<Recovery> {
   const { report, isLocal } = session;
-  const { snapshot, attachedFiles, givenPlan } = request;
+  const { snapshot, givenPlan } = request;
   const { unreachable } = connectedHosts;
   const backup =
     givenPlan === undefined ? await findLastBackup(session, snapshot?.summary.cluster) : undefined;
-  const hosts = await inspectMembers(session, connectedHosts.hosts, snapshot, attachedFiles);
+  const hosts = await inspectMembers(session, connectedHosts.hosts, snapshot, request.attachedFiles);
   const isOtherCluster =
-    snapshot !== undefined && (await isBackupOfAnotherCluster(session, hosts, snapshot, attachedFiles));
+    snapshot !== undefined &&
+    (await isBackupOfAnotherCluster(session, hosts, snapshot, request.attachedFiles));
   // Another cluster's snapshot says nothing about the members or the lost data of the cluster that is being recovered.
   const sameClusterSnapshot = isOtherCluster ? undefined : snapshot;
   const hostWithNewestData = chooseHostWithNewestData(hosts, sameClusterSnapshot?.summary);
@@ -86,33 +86,47 @@ export async function planRecovery(
   const oldMembersByHost = await Promise.all(
     hosts.map(({ state, journal }) => findOldMembers(state, sameClusterSnapshot, journal)),
   );
-  const oldMembers = {
-    ...oldMembersByHost[hosts.indexOf(hostWithNewestData)]!,
-    all: listUniqueMembers(oldMembersByHost.flatMap(({ all: allOldMembers }) => allOldMembers)),
-  };
+  const oldMembers = mergeOldMembers(oldMembersByHost[hosts.indexOf(hostWithNewestData)]!, oldMembersByHost);
   // With `--recovery-plan`, the first host has made the diagnosis, and the cluster is in the middle of its recovery.
   const diagnosis =
     givenPlan === undefined
-      ? await reportDiagnosis(session, hosts, {
-          intrusion: request.intrusion,
-          members: oldMembers.latestMembership,
-          backup: isOtherCluster ? undefined : backup,
-          cluster: snapshot?.summary.cluster ?? session.options.cluster,
-        })
+      ? await reportDiagnosis(
+          session,
+          hosts.filter(({ newHost }) => newHost === undefined),
+          {
+            prober: hosts[0]!,
+            blankHosts: hosts.flatMap(({ newHost, member }) => (newHost === undefined ? [] : member)),
+            intrusion: request.intrusion,
+            members: oldMembers.latestMembership,
+            backup: isOtherCluster ? undefined : backup,
+            cluster: snapshot?.summary.cluster ?? session.options.cluster,
+          },
+        )
       : undefined;
   const restoreChoices = collectRestoreChoices(session, hosts, givenPlan);
   const candidateRestorePlan =
     request.point && (await planRestoreForRecovery(session, request.point, restoreChoices));
-  const recoverySourceKind = await chooseSource(
+  const chosenSource = await chooseSource(
     session,
     hostWithNewestData,
     candidateRestorePlan,
     sameClusterSnapshot,
     oldMembers,
     diagnosis,
+    isRestorePointNamed(session) ? undefined : backup?.newestWrite,
   );
+  const recoverySourceKind = chosenSource === 'member' ? 'member' : 'snapshot';
   const diagnosisWarnings = requireConsentToNeedlessRecovery(session, diagnosis ?? [], recoverySourceKind);
-  const restorePlan = recoverySourceKind === 'snapshot' ? candidateRestorePlan : undefined;
+  const newestPoint =
+    chosenSource === 'newest write' ? await openNewestWrite(session, request.point!) : undefined;
+  const attachedFiles = newestPoint
+    ? new AttachedFiles(session, newestPoint.snapshot)
+    : request.attachedFiles;
+  const restorePlan = newestPoint
+    ? await planRestoreForRecovery(session, newestPoint, restoreChoices)
+    : chosenSource === 'snapshot'
+      ? candidateRestorePlan
+      : undefined;
   const v2Warnings = givenPlan === undefined ? await requireConsentToDropV2Keys(session, hosts) : [];
   const isKubernetes =
     hosts.some(isKubernetesHost) || (snapshot !== undefined && isKubernetesSnapshot(snapshot.summary));
@@ -121,7 +135,8 @@ export async function planRecovery(
 
   const recoveryPlanChoices = {
     ...collectPlanChoices(session, snapshot, restorePlan),
-    highestRevision: candidateRestorePlan?.highestRevision ?? restoreChoices.seenRevision ?? 0,
+    highestRevision:
+      (restorePlan ?? candidateRestorePlan)?.highestRevision ?? restoreChoices.seenRevision ?? 0,
     isOtherCluster,
     isKubernetes,
     dropsV2Keys: v2Warnings.length > 0,
@@ -146,7 +161,11 @@ export async function planRecovery(
       hosts,
       restorePlan.snapshot,
       attachedFiles,
-      suggestRecoverCommandForPoint(session, restorePlan, { restoreManifests: true }),
+      suggestRecoverCommandForPoint(
+        session,
+        { snapshot: restorePlan.snapshot.summary.id, revision: restorePlan.revision },
+        { restoreManifests: true },
+      ),
     ));
   const isDataLost = hasLostData(hostWithNewestData.state, sameClusterSnapshot?.summary);
   const participants = await checkHostsAndCreateParticipants(session, hosts, restorePlan, attachedFiles, {
@@ -162,6 +181,11 @@ export async function planRecovery(
     nextSteps: versionFindings?.next ?? [],
   });
   if (!isLocal) await requireAllHostsOrConsent(session, participants, oldMembers, members, unreachable);
+  // The member's keys were compared only with the snapshot that was opened first.
+  const comparedState = {
+    ...hostWithNewestData.state,
+    ...(newestPoint && { differences: undefined }),
+  };
 
   return {
     participants,
@@ -183,7 +207,7 @@ export async function planRecovery(
     lines: [
       restorePlan === undefined
         ? `The data of ${hostWithNewestData.member.name}: ${describeRecoveryFromMember(hostWithNewestData.state, isDataLost)}`
-        : `Restore point: ${describeRestorePointAndLoss(hostWithNewestData.state, restorePlan)}`,
+        : `Restore point: ${describeRestorePointAndLoss(comparedState, restorePlan)}`,
       ...(memberLeases?.lines ?? []),
       ...(versionFindings?.lines ?? []),
     ],
@@ -206,7 +230,7 @@ function listLostAuthenticationWarnings(
 }
 
 function listHostRemarks(
-  { isLocal }: Session,
+  session: Session,
   { hosts, unreachable }: Hosts,
   { name, state, journal }: MemberHost,
 ): string[] {
@@ -215,9 +239,9 @@ function listHostRemarks(
     ...(hosts.length > 1 && typeof state.data !== 'string'
       ? [`The member on ${name} has the newest data.`]
       : []),
-    ...(isLocal && journal?.state === 'done'
+    ...(session.isLocal && journal?.state === 'done'
       ? [
-          `This host was already recovered at ${journal.startedAt}. This command creates another new cluster. To revert that recovery instead, run \`etcd-kloset recover --undo\`.`,
+          `This host was already recovered at ${journal.startedAt}. This command creates another new cluster. To revert that recovery instead, run \`${suggestRecoverForSameHosts(session, { undo: true })}\`.`,
         ]
       : []),
   ];
@@ -248,10 +272,10 @@ function chooseSource(
   snapshot: OpenedSnapshot | undefined,
   { latestMembership }: OldMembers,
   diagnosis: Diagnosis | undefined,
-): Promise<RecoverySource> {
+  newestWrite: NewestWriteOffer | undefined,
+): Promise<ChosenSource> {
   const { options, report, ask, isLocal } = session;
   if (diagnosis === undefined) return Promise.resolve('snapshot');
-  const isPointNamed = (options.reference ?? options.revision ?? options.time) !== undefined;
   const respondingMemberNames =
     state.cluster?.members.flatMap(({ name, status }) => (status === undefined ? [] : [name])) ?? [];
   const unresponsiveVoterNames = latestMembership
@@ -261,7 +285,7 @@ function chooseSource(
     requestedSource:
       point === undefined
         ? 'member'
-        : isPointNamed || session.storeOptions.asOf !== undefined
+        : isRestorePointNamed(session) || session.storeOptions.asOf !== undefined
           ? 'snapshot'
           : undefined,
     diagnosis,
@@ -271,11 +295,15 @@ function chooseSource(
     silentMembers: isLocal && options.dropOtherMembers !== true ? unresponsiveVoterNames.sort() : [],
     commands: {
       member: suggestRecoveryFromMember(session, point?.snapshot.summary.cluster),
-      snapshot: point === undefined ? '' : suggestRecoverCommandForPoint(session, point),
+      snapshot:
+        point === undefined
+          ? ''
+          : suggestRecoverCommandForPoint(session, {
+              snapshot: point.snapshot.summary.id,
+              revision: point.revision,
+            }),
     },
-    newestWriteCommand:
-      point?.newerWrite &&
-      suggestCommand('recover', [point.snapshot.summary.id], { time: 'now', ...session.repeatedOptions }),
+    newestWrite,
     ask: options.yes === true ? undefined : ask,
     explain: report.explain,
     isJson: options.json,
@@ -336,84 +364,4 @@ function listStoreCliArguments({
     ...keyFile.flatMap((file) => ['--key-file', file]),
     ...passphraseFile.flatMap((file) => ['--passphrase-file', file]),
   ];
-}
-
-/** Checks that every host has the space and the programs for the recovery, and gives each its journal. */
-async function checkHostsAndCreateParticipants(
-  session: Session,
-  hosts: readonly MemberHost[],
-  point: RestorePlan | undefined,
-  attachedFiles: AttachedFiles,
-  sharedFields: ReturnType<typeof createSharedJournalFields>,
-): Promise<Participant[]> {
-  const dataBytesPerHost = hosts.map(({ state: { data } }) => (typeof data === 'string' ? 0 : data.bytes));
-  const expectedDatabaseBytes =
-    point === undefined
-      ? Math.max(...dataBytesPerHost)
-      : estimateRestoredDatabaseBytes(point.snapshot.summary);
-  await runOnAll(session, hosts, ({ operations, member }) =>
-    operations.requireSpace({ member, bytes: expectedDatabaseBytes }),
-  );
-  const etcdVersion = point?.snapshot.summary.etcd.version ?? hosts[0]!.member.version;
-  const toolInstallersPerHost = await planRestoreToolInstallation(
-    session,
-    hosts,
-    etcdVersion,
-    point && (await createToolVersionCheck(point.snapshot)),
-  );
-  return runOnAll(session, hosts, async ({ name, operations, member, newHost }, at): Promise<Participant> => {
-    const replacesManifests = sharedFields.choices.restoresManifests === true && newHost === undefined;
-    const hostJournalFields = replacesManifests
-      ? await planReplacedFiles(member, attachedFiles)
-      : { host: member };
-    // The programs get their paths when they are installed, which is before the journal is first written.
-    const journal = {
-      ...sharedFields,
-      ...hostJournalFields,
-      ...(newHost && { newHost, replacedFiles: newHost.etcdUnit?.packageFiles }),
-      tools: { restore: '', etcd: undefined },
-    };
-    return { name, operations, journal, hasJournal: false, installTools: toolInstallersPerHost[at] };
-  });
-}
-
-/** Returns a function that throws if a program is too old for the snapshot. */
-export async function createToolVersionCheck(snapshot: OpenedSnapshot): Promise<(tool: RestoreTool) => void> {
-  const { clusterVersion } = await readAlarmsAndAuthState(snapshot);
-  return (tool) => requireCompatibleTool(snapshot.summary, clusterVersion, tool);
-}
-
-async function requireAllHostsOrConsent(
-  session: Session,
-  participants: readonly Participant[],
-  { all: allOldMembers, latestMembership }: OldMembers,
-  members: InitialCluster,
-  unreachable: Hosts['unreachable'],
-): Promise<void> {
-  const firstParticipant = participants[0]!;
-  const listExcluded = (oldMembers: readonly KnownMember[]) =>
-    listExcludedMembers(oldMembers, members, firstParticipant.journal.host);
-  // A blank host can have the name of an old member that still runs at another address.
-  const plannedUrls = [...members.values()].flat();
-  const replacedMembers = allOldMembers.filter(
-    ({ name, peerUrls }) =>
-      participants.some(({ journal }) => journal.newHost?.name === name) &&
-      !peerUrls.some((url) => plannedUrls.includes(url)),
-  );
-  const unconfirmed = await requireExcludedMembersStopped(
-    firstParticipant,
-    [...listExcluded(allOldMembers), ...replacedMembers],
-    unreachable,
-  );
-  for (const { name, reason } of unconfirmed)
-    session.report.warn(`it is unknown whether etcd is stopped on ${name}: ${reason}`);
-  const excludedVoterNames = listExcluded(latestMembership.filter(({ learner }) => !learner))
-    .map(formatMemberName)
-    .sort();
-  requireConsentToExcludeHosts(
-    session,
-    excludedVoterNames.length > 0
-      ? excludedVoterNames
-      : [...new Set([...unreachable, ...unconfirmed].map(({ name }) => name))],
-  );
 }

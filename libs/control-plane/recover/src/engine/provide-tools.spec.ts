@@ -12,7 +12,7 @@ async function planBlankHost(pullProblem: string | undefined) {
       Promise.resolve(
         hasImage ? { restore: '/copied/etcdutl', etcd: '/copied/etcd' } : { imageToPull: IMAGE },
       ),
-    pullImage(image: string) {
+    provideImage(image: string) {
       events.push(`pull ${image}`);
       hasImage = pullProblem === undefined;
       return Promise.resolve(pullProblem);
@@ -20,8 +20,7 @@ async function planBlankHost(pullProblem: string | undefined) {
     identifyTool: (path: string) => Promise.resolve({ path, program: 'etcdutl', version: '3.5.16' }),
     keepTool: (path: string) => Promise.resolve(path),
   };
-  const report = { warn: (warning: string) => events.push(warning) };
-  const session = { options: {}, isLocal: false, report, signal: new AbortController().signal };
+  const session = { options: {}, isLocal: false, signal: new AbortController().signal };
   const targets = [{ name: 'cp4', operations, member: {} }] as unknown as Parameters<
     typeof planRestoreToolInstallation
   >[1];
@@ -41,12 +40,8 @@ describe('a blank host without images, and a workstation without etcdutl', () =>
     expect(events).toEqual([`pull ${IMAGE}`]);
   });
 
-  it('learn why the image cannot be pulled, and how else to provide the program', async () => {
-    const { events, install } = await planBlankHost('no such host');
-    await expect(install()).rejects.toMatchObject({
-      code: 'recover.no-tool',
-      advice: expect.stringContaining('--etcdutl FILE') as string,
-    });
-    expect(events).toContain(`cp4 cannot pull ${IMAGE}: no such host`);
+  it('end the command if the image cannot be pulled', async () => {
+    const { install } = await planBlankHost('no such host');
+    await expect(install()).rejects.toThrow(`cp4 cannot pull ${IMAGE}: no such host`);
   });
 });

@@ -92,13 +92,12 @@ export async function planRestoreToolInstallation(
   );
   if (hostsWithoutTool.length > 0) throw noToolError(session, hostsWithoutTool, version);
   return hosts.map((plannedHost) => {
-    const { name, operations, imageToPull } = plannedHost;
+    const { operations, imageToPull } = plannedHost;
     const plannedTool = imageToPull === undefined ? listCandidates(plannedHost)[0]!.tool : undefined;
     if (plannedTool !== undefined) requireCompatible(plannedTool);
     return async () => {
       // On a blank host the backup names the image, so its programs run only after the plan is confirmed.
-      const problem = imageToPull && (await operations.pullImage(imageToPull));
-      if (problem !== undefined) session.report.warn(`${name} cannot pull ${imageToPull!}: ${problem}`);
+      if (imageToPull !== undefined) await requireImage(plannedHost, imageToPull);
       const host = imageToPull === undefined ? plannedHost : await inspect(plannedHost);
       const candidates = listCandidates(host);
       if (candidates.length === 0) throw noToolError(session, [host], version);
@@ -106,6 +105,18 @@ export async function planRestoreToolInstallation(
       requireCompatible(tool);
       return { restore: tool.path, etcd: host.etcd && (await operations.keepTool(host.etcd)) };
     };
+  });
+}
+
+/** Pulls an image unless the host has it. Without the image, the kubelet could not start its pod. @throws RecoverError `recover.host-failed` */
+export async function requireImage(
+  { name, operations }: Pick<Host, 'name' | 'operations'>,
+  image: string,
+): Promise<void> {
+  const problem = await operations.provideImage(image);
+  if (problem === undefined) return;
+  throw new RecoverError('recover.host-failed', `${name} cannot pull ${image}: ${problem}`, {
+    advice: `Make the registry reachable from ${name}, or import the image there: ctr --namespace k8s.io images import FILE. A runtime other than containerd needs crictl.`,
   });
 }
 

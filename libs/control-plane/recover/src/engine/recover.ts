@@ -2,7 +2,8 @@
  * `recover` replaces the etcd data of control-plane hosts with a restore point. One engine drives all participants in
  * lockstep: this machine directly, or the hosts of `--ssh` through an agent. It keeps these invariants:
  *
- * 1. No etcd is stopped and no data is moved before the operator has confirmed the plan.
+ * 1. No etcd is stopped and no data is moved before the operator has confirmed the plan, and every host has its images,
+ *    programs and files.
  * 2. The old data is never deleted or modified. It is moved within its file system, and `--undo` can restore it.
  * 3. The restored data is complete on every participant before any old data is moved.
  * 4. While data is moved, etcd and the static pods that use it are stopped, and a reboot does not start them. `recover` never
@@ -24,11 +25,11 @@ import { rehearseRecovery } from './rehearsal/rehearse.ts';
 import { registerRecoveryFailureAdvice, registerUndoFailureAdvice } from './advise-on-failure.ts';
 import { AttachedFiles } from './attached-files.ts';
 import { runPostRecoveryChecks } from './check-hosts.ts';
-import { askToRestoreNewestWrite } from './choose-source.ts';
-import { reportEarlyDiagnosis } from './diagnose-hosts.ts';
+import { reportDiagnosisWithoutStore } from './diagnose-hosts.ts';
 import { prepareDistributionRestore, hasDistributionRestoreCommand } from './hand-over.ts';
 import { type Host, type Hosts, withInspectedHosts } from './hosts.ts';
 import { setUpReplacementHost } from './inspect-members.ts';
+import { offerNewestWrite } from './offer-newest-write.ts';
 import { reportOpenProblems } from './open-problems.ts';
 import { PlanOnly } from './phases.ts';
 import { planRecovery, type RequestedSource } from './plan-recovery.ts';
@@ -100,7 +101,6 @@ async function runRequestedRecoverAction(session: Session, connected: Hosts): Pr
     : resumeInterruptedRecovery(session);
 }
 
-/** Many faults need no backup, so the hosts are diagnosed even if the store is unavailable. */
 async function openStoreAndBeginRecovery(session: Session, connected: Hosts): Promise<0 | 1> {
   const store = { isOpen: false };
   try {
@@ -111,10 +111,9 @@ async function openStoreAndBeginRecovery(session: Session, connected: Hosts): Pr
   } catch (error) {
     if (store.isOpen || !isKlosetError(error) || !error.code.startsWith('storage.')) throw error;
     session.report.warn('the store cannot be read, so it is unknown whether the members have lost data');
-    await reportEarlyDiagnosis(
+    await reportDiagnosisWithoutStore(
       session,
       connected.hosts.filter((host) => !hasDistributionRestoreCommand(host)),
-      {},
     );
     throw error;
   }
@@ -148,16 +147,15 @@ async function openRecoverySource(session: Session, hosts: readonly Host[] = [])
     };
   }
   const givenPlan = await readRecoveryPlanOption(session, hosts[0]?.journal);
-  const diagnosedHosts = hosts.filter((host) => !hasDistributionRestoreCommand(host));
-  const wantsNewestWrite =
-    intrusion === undefined &&
-    (await askToRestoreNewestWrite(session, (snapshot) =>
-      reportEarlyDiagnosis(session, diagnosedHosts, snapshot),
-    ));
-  const requestedRestoreTime = wantsNewestWrite ? 'now' : options.time;
-  const point = await (givenPlan === undefined
-    ? openRestorePoint(session, { ...options, time: requestedRestoreTime })
+  const requestedPoint = await (givenPlan === undefined
+    ? openRestorePoint(session, options)
     : openRestorePointOfPlan(session, givenPlan));
+  // Other hosts are diagnosed first, and `planRecovery` then asks.
+  const isHandedOver = hosts.length === 0 || hosts.some(hasDistributionRestoreCommand);
+  const point =
+    isHandedOver && intrusion === undefined
+      ? await offerNewestWrite(session, requestedPoint)
+      : requestedPoint;
   return {
     point,
     snapshot: point.snapshot,

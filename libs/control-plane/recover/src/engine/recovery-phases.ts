@@ -44,7 +44,7 @@ export interface Recovery {
   readonly lines: readonly string[];
 }
 
-/** The steps that need the store, a program or disk space come before the old data is moved. */
+/** Each step that can be taken while etcd runs comes before the step that stops it. */
 export function listRecoveryPhases(
   session: Session,
   { participants, attachedFiles, point: restorePlan }: Recovery,
@@ -66,12 +66,7 @@ export function listRecoveryPhases(
   const saveMemberDataPhases: Phase[] = [
     {
       description: stopDescription,
-      execute: async () => {
-        if (!firstParticipant.hasJournal) await session.requireWritableStore();
-        await installTools(session, participants);
-        await updateJournals(session, participants);
-        await runStepOnAllHosts('stop for saving');
-      },
+      execute: () => runStepOnAllHosts('stop for saving'),
     },
     {
       description: 'store the newest data of a member as a snapshot',
@@ -92,30 +87,34 @@ export function listRecoveryPhases(
       await runOnAll(session, participants, ({ operations, journal }) => operations.finishNewNode(journal));
     },
   };
+  const restoreSnapshotPhase: Phase = {
+    description: `restore the snapshot${hostsSuffix}, beside the old data`,
+    execute: () => restoreSnapshotOnHosts(session, participants, restorePlan?.snapshot),
+  };
+  const restoreFilesPhase: Phase = {
+    description: 'restore the attached files that are missing, if any',
+    execute: async () => {
+      // With `--from-member` this is the first step, and `--undo` needs a journal to find the files.
+      await updateJournals(
+        session,
+        participants.filter(({ hasJournal }) => !hasJournal),
+      );
+      await runStepOnAll(session, participants, async (participant) => {
+        const { operations, journal } = participant;
+        if (journal.done.includes('files')) return journal;
+        const { missing: missingFiles } = await attachedFiles.compareWithHost(participant, journal);
+        return operations.putFiles({
+          journal,
+          attached: missingFiles,
+          replacements: await readReplacementFileContents(journal, attachedFiles),
+        });
+      });
+    },
+  };
   return [
-    ...(recoveryMethod === 'member' ? saveMemberDataPhases : []),
-    {
-      description: `restore the snapshot${hostsSuffix}, beside the old data`,
-      execute: async () => {
-        await installTools(session, participants);
-        await restoreSnapshotOnHosts(session, participants, restorePlan?.snapshot);
-      },
-    },
-    ...apiServerPhases.prepare,
-    {
-      description: 'restore the attached files that are missing, if any',
-      execute: () =>
-        runStepOnAll(session, participants, async (participant) => {
-          const { operations, journal } = participant;
-          if (journal.done.includes('files')) return journal;
-          const { missing: missingFiles } = await attachedFiles.compareWithHost(participant, journal);
-          return operations.putFiles({
-            journal,
-            attached: missingFiles,
-            replacements: await readReplacementFileContents(journal, attachedFiles),
-          });
-        }),
-    },
+    ...(recoveryMethod === 'member'
+      ? [restoreFilesPhase, ...apiServerPhases.prepare, ...saveMemberDataPhases, restoreSnapshotPhase]
+      : [restoreSnapshotPhase, ...apiServerPhases.prepare, restoreFilesPhase]),
     ...apiServerPhases.stop,
     {
       description:
@@ -141,13 +140,4 @@ export function listRecoveryPhases(
     ...(controlPlaneHosts.length > 0 ? [startControlPlanePhase] : []),
     ...apiServerPhases.start,
   ];
-}
-
-/** Programs inside etcd's container disappear when it stops, so they are copied before anything is stopped. */
-function installTools(session: Session, participants: readonly Participant[]): Promise<unknown> {
-  return runOnAll(session, participants, async (participant) => {
-    if (participant.installTools === undefined) return;
-    participant.journal = { ...participant.journal, tools: await participant.installTools() };
-    participant.installTools = undefined;
-  });
 }

@@ -1,5 +1,5 @@
 /* Asks `libs/engine/restore-plan` for the restore point of a recovery. Every kind of recovery shows the resulting plan. */
-import { findNamedSnapshot } from '@etcd-kloset/catalog';
+import { findNamedSnapshot, findNewestWriteAfterSnapshot, resolveRestorePoint } from '@etcd-kloset/catalog';
 import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
 import { findHighestRevision, readSummary, KlosetStoreError } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
@@ -43,6 +43,46 @@ export async function openRestorePoint(session: Session, request: PointRequest):
       cause: error,
     });
   }
+}
+
+/** The newest write that can be restored. */
+export interface NewestWriteOffer {
+  readonly revision: number;
+  readonly time: Date;
+  readonly command: string;
+}
+
+/** Resolves `--time now`. @returns undefined if the change log has no restorable write after the snapshot */
+export async function findNewestWriteOffer(
+  { requireStore, repeatedOptions, signal }: Session,
+  snapshot: OpenedSnapshot,
+): Promise<NewestWriteOffer | undefined> {
+  const newestWrite = await findNewestWriteAfterSnapshot(snapshot, signal);
+  if (newestWrite === undefined) return undefined;
+  const { id, cluster } = snapshot.summary;
+  const { snapshot: reference, at } = await resolveRestorePoint(
+    requireStore(),
+    { reference: id, cluster, time: 'now' },
+    signal,
+  );
+  if (at === undefined || (reference === id && at.revision <= snapshot.summary.revision)) return undefined;
+  const { revision, written: time } = at;
+  return {
+    revision,
+    time,
+    command: suggestCommand('recover', [reference], { revision, ...repeatedOptions }),
+  };
+}
+
+/** Opens the newest stored write after a snapshot. It includes writes that arrived while the operator was being asked. */
+export function openNewestWrite(session: Session, { snapshot }: OpenedPoint): Promise<OpenedPoint> {
+  const { id, cluster } = snapshot.summary;
+  return selectAndOpenRestorePoint(session, { reference: id, cluster, time: 'now' });
+}
+
+/** Whether the command line has chosen a restore point. */
+export function isRestorePointNamed({ options }: Session): boolean {
+  return (options.reference ?? options.time ?? options.revision ?? options.recoveryPlan) !== undefined;
 }
 
 /** Opens the restore point of a plan that an earlier run or another host has made. */
@@ -127,8 +167,8 @@ export async function planRestoreForRecovery(
 }
 
 function snapshotInColdStorageError({ storeOptions }: Session, snapshot: OpenedSnapshot): RecoverError {
-  const { id, revision } = snapshot.summary;
-  const restoreCommandOptions = { revision: snapshot.baseSnapshot && revision, ...storeOptions };
+  const { id, revision, cluster } = snapshot.summary;
+  const restoreCommandOptions = { revision: snapshot.baseSnapshot && revision, ...storeOptions, cluster };
   return new RecoverError('recover.frozen', `snapshot ${id} must be retrieved from cold storage first`, {
     advice: [
       `To see how long that takes: ${suggestCommand('restore', [id], { ...restoreCommandOptions, thawPlan: true })}`,

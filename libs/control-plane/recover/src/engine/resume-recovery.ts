@@ -17,6 +17,7 @@ import { planRestoreToolInstallation } from './provide-tools.ts';
 import { type Recovery } from './recovery-phases.ts';
 import {
   planRestoreForRecovery,
+  openLastGoodSnapshot,
   openRestorePointOfPlan,
   openRestorePoint,
   getFixedChoices,
@@ -32,7 +33,7 @@ export function listHostsWithJournal(hosts: readonly Host[], { id }: Journal): P
 }
 
 /**
- * Whether resuming a recovery needs the store. The step `files` is the last one that reads the store. After that step,
+ * Whether resuming a recovery needs the store. The steps `restore` and `files` are the last ones that read it. After them,
  * the store is opened only to compare the command with the journal.
  */
 export function needsStoreToResume(
@@ -50,7 +51,9 @@ export function needsStoreToResume(
 }
 
 function anyHostStillNeedsSnapshot(hosts: readonly Host[], { id }: Journal): boolean {
-  return hosts.some(({ journal }) => journal?.id !== id || !journal.done.includes('files'));
+  return hosts.some(
+    ({ journal }) => journal?.id !== id || !['restore', 'files'].every((step) => journal.done.includes(step)),
+  );
 }
 
 /**
@@ -109,7 +112,15 @@ export async function rebuildInterruptedRecovery(
       await openRestorePointOfPlan(session, recoveryPlan),
       getFixedChoices(recoveryPlan),
     ));
-  const attachedFiles = new AttachedFiles(session, restorePlan?.snapshot);
+  // Until `--from-member` has stored its snapshot, the attached files come from the last backup.
+  const snapshot =
+    planText === undefined
+      ? await openLastGoodSnapshot({
+          ...session,
+          options: { ...session.options, cluster: foundJournal.choices.cluster },
+        })
+      : restorePlan?.snapshot;
+  const attachedFiles = new AttachedFiles(session, snapshot);
   const { members } = getNewClusterTitleAndMembers(interruptedJournal);
   const participants = await runOnAll(session, hosts, async (host): Promise<Participant> => {
     const hostWithJournal = hostsWithJournal.find(({ name }) => name === host.name);

@@ -11,7 +11,7 @@ import { isAfterIntrusion, listStepsAfterIntrusion, withoutRejoinAdvice } from '
 import { planApiServers } from './api-server-hosts.ts';
 import { describeReplacement, listStepsAfterReplacement } from './blank-hosts.ts';
 import { checkEncryptionOfRecovery } from './check-encryption.ts';
-import { listExcludedMembers, requireExcludedMembersStopped } from './choose-members.ts';
+import { listExcludedMembers, mayHaveOldData, requireExcludedMembersStopped } from './choose-members.ts';
 import { suggestRecoverForSameHosts } from './commands.ts';
 import { planDependentUnits } from './dependent-units.ts';
 import { describeEndedLeases } from './leases.ts';
@@ -24,6 +24,7 @@ import {
 } from './other-host-instructions.ts';
 import { updateJournals } from './participants.ts';
 import { confirmPlan, formatNumberedList, formatPhases, type Phase, runPhases } from './phases.ts';
+import { prepareHosts } from './prepare-hosts.ts';
 import { listRecoveryPhases, type Recovery } from './recovery-phases.ts';
 import { type Session } from './session.ts';
 import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
@@ -50,11 +51,12 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
   const { participants, unreachable } = recovery;
   const firstParticipant = participants[0]!;
   const { members } = getNewClusterTitleAndMembers(firstParticipant.journal);
-  const excludedMembers = listExcludedMembers(
+  const absentMembers = listExcludedMembers(
     firstParticipant.journal.oldMembers ?? [],
     members,
     firstParticipant.journal.host,
   );
+  const excludedMembers = absentMembers.filter(mayHaveOldData);
   const newHosts = [
     ...participants.map(({ journal }) => journal),
     ...apiServers.map(({ state }) => state),
@@ -72,7 +74,7 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
           probes: operations,
           member: journal.host,
         })),
-        leftBehind: excludedMembers,
+        leftBehind: absentMembers,
         newNodes: newHosts.flatMap(({ name, hasControlPlane }) => (hasControlPlane === false ? [] : name)),
         clusterName: firstParticipant.journal.choices.cluster,
         startsBackup: firstParticipant.journal.choices.asOf === undefined,
@@ -92,15 +94,16 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     ...summary,
     steps: phases.map(({ description }) => description),
   });
+  registerRecoveryFailureAdvice(session, participants);
+  await prepareHosts(session, recovery, apiServers);
   await recordRecovery(session, summary.cluster, {
     detail: `${recovery.isResumed ? 'resumed ' : ''}on ${formatNameList(participants.map(({ name }) => name))}`,
     snapshot: summary.snapshot ?? undefined,
     revision: summary.revision ?? undefined,
   });
-  // The confirmation may have taken a long time, during which an excluded member could have started.
+  // The confirmation and the preparation may have taken a long time, during which an excluded member could have started.
   if (!firstParticipant.journal.done.includes('start'))
     await requireExcludedMembersStopped(firstParticipant, excludedMembers, unreachable);
-  registerRecoveryFailureAdvice(session, participants);
   await runPhases(session, phases);
   const startedUnits = await units.finish();
   checks.push(...startedUnits.checks);
@@ -123,7 +126,7 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     (check) => hasFailed(check) && ['etcd', 'api-server'].includes(check.name),
   );
   const followUpSteps = startedUnits.next.concat(
-    listNextSteps(
+    await listNextSteps(
       session,
       recovery,
       mayHaveSecondCluster ? [] : excludedMembers,
@@ -267,13 +270,13 @@ async function formatPlan(
   ];
 }
 
-function listNextSteps(
+async function listNextSteps(
   session: Session,
   recovery: Recovery,
   excluded: readonly KnownMember[],
   planFile: string | undefined,
   newHosts: readonly NewHostSetup[],
-): string[] {
+): Promise<string[]> {
   const { name, journal } = recovery.participants[0]!;
   const { host, alarms = [], isServing } = journal;
   const unrecoveredMemberNames = listMembersNotYetRecovered(session, journal);
@@ -302,7 +305,7 @@ function listNextSteps(
     ];
   return [
     ...finishingSteps,
-    ...listStepsAfterReplacement(session, journal.choices.cluster, newHosts, excludedNames),
+    ...(await listStepsAfterReplacement(session, recovery.participants, newHosts, excludedNames)),
     ...(unrecoveredMemberNames.length > 0
       ? []
       : listRejoinInstructions(host, excluded, session.isLocal ? host.name : name)),

@@ -1,6 +1,7 @@
 import { type TargetTime } from '@etcd-kloset/catalog';
 import { type CommandOptions, UsageError } from '@etcd-kloset/errors';
 import { type KeyRing, type Store } from '@etcd-kloset/kloset';
+import { type StoreDescription } from '@etcd-kloset/restore';
 import { type OpenedSnapshot, type Progress } from '@etcd-kloset/snapshot-io';
 import { type ConnectionBuilder } from '../host-context.ts';
 import { type MemberOptions } from '../host/find-member.ts';
@@ -78,6 +79,8 @@ export interface RecoverRequest {
     readonly keyFile: readonly string[];
     readonly passphraseFile: readonly string[];
   };
+  /** Undefined if the command names no store. */
+  readonly storeKind: StoreDescription['kind'] | undefined;
   /** Opens the store for the duration of `work`. */
   readonly withStore: <Result>(work: (store: OwnerStore) => Promise<Result>) => Promise<Result>;
   /** Rejects if the store's credentials are found to be unable to write. */

@@ -110,7 +110,7 @@ export async function compareKubernetesVersions(
       ...(differingHosts.length === 0
         ? []
         : [
-            `This rolls the control plane back: ${versionMismatchText}. The hosts must have or be able to pull the images of ${restorePointVersion}.`,
+            `This rolls the control plane back: ${versionMismatchText}. The hosts first pull the images of ${restorePointVersion} that they lack.`,
           ]),
       `The hosts get these files of snapshot ${hostFileSet!.summary.id}, which came from ${hostFileSet!.origin!.name}: ${selectManifestsAndKubeletConfig(
         hostFileSet!.files,
@@ -170,7 +170,7 @@ export async function readReplacementFileContents(
   );
 }
 
-function selectManifestsAndKubeletConfig(files: readonly AttachedFile[]): AttachedFile[] {
+export function selectManifestsAndKubeletConfig(files: readonly AttachedFile[]): AttachedFile[] {
   return files.filter(
     ({ name }) => (MANIFEST.test(name) && !isManifestCopy(name)) || name === KUBELET_CONFIG,
   );

@@ -61,6 +61,21 @@ export function describeMissingMounts(files: readonly AttachedFile[]): string[] 
   );
 }
 
+/** Lists the images of the static pods, by the full names under which containerd stores them. */
+export function listPodImages(files: readonly AttachedFile[]): string[] {
+  const images = listManifests(files)
+    .flatMap(({ pods }) => pods.flatMap(({ containers }) => containers))
+    .flatMap(({ image }) => (image === '' ? [] : qualifyImageName(image)));
+  return [...new Set(images)];
+}
+
+/** Adds the registry and the tag that the kubelet assumes for a short name such as `haproxy`. */
+function qualifyImageName(image: string): string {
+  const hasRegistry = /^(localhost|[^/]*[.:][^/]*)\//.test(image);
+  const fullName = hasRegistry ? image : `docker.io/${image}`;
+  return fullName.replace(/^docker\.io\/(?!.*\/)/, '$&library/') + (/:[^/]*$/.test(image) ? '' : ':latest');
+}
+
 function listManifests(files: readonly AttachedFile[]): { name: string; pods: Pod[] }[] {
   return files
     .filter(

@@ -3,7 +3,7 @@ import { mkdir, rmdir } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { RecoverError } from '../errors.ts';
 import { type HostContext } from '../host-context.ts';
-import { runOnHost } from './run-on-host.ts';
+import { runOnHost, runsOnHostItself } from './run-on-host.ts';
 
 const CTR = ['--namespace', 'k8s.io'] as const;
 const CTR_IMAGES = [...CTR, 'images'] as const;
@@ -25,6 +25,14 @@ export async function pullImage({ report, signal }: HostContext, image: string):
   // The progress display of ctr would overflow the output buffer.
   const { ok, stderr } = await runOnHost('sh', ['-c', 'exec ctr "$@" >/dev/null', 'ctr', ...pull], signal);
   return ok ? undefined : stderr.split('\n').at(-1)!;
+}
+
+/** Makes sure that the kubelet finds an image, whichever runtime it uses. @returns why that failed */
+export async function provideImage(context: HostContext, image: string): Promise<string | undefined> {
+  if (!runsOnHostItself(context.hostFileSystem)) return undefined;
+  const problem = await pullImage(context, image);
+  if (problem === undefined) return undefined;
+  return (await runOnHost('crictl', ['inspecti', image], context.signal)).ok ? undefined : problem;
 }
 
 /**

@@ -26,7 +26,7 @@ import { createFileOperations } from '../ssh/transfer.ts';
 import { createApiServerOperations } from './api-server-host.ts';
 import { copyToolIfInContainer, findHostTools, makeToolFolder } from './choose-tools.ts';
 import { groupMembersByHash } from './compare-members.ts';
-import { pullImage } from './containerd.ts';
+import { provideImage, pullImage } from './containerd.ts';
 import { copyMemberDataAndApplyWal, removeMemberCopy } from './copy-member.ts';
 import { deleteStaleLeases } from './delete-stale-kubernetes-leases.ts';
 import { startControlPlanePods, startEtcd, hasMemberFolder } from './host-control.ts';
@@ -114,6 +114,7 @@ function createInspectOperations(context: HostContext) {
       findHostTools(hostFileSystem, member, version),
     /** @returns why the image could not be pulled */
     pullImage: (image: string) => pullImage(context, image),
+    provideImage: (image: string) => provideImage(context, image),
     /** @returns a path of the program that remains valid after etcd's container has stopped */
     keepTool: (file: string) => copyToolIfInContainer(hostFileSystem, file),
     /** @returns where a program of this name should be uploaded */

@@ -183,7 +183,7 @@ async function runMembershipChange<T>(
       } catch (error) {
         if (!(error instanceof EtcdError) || isConnectionSettingsError(error)) throw error;
         lastEtcdError = error;
-        context.report.waitingFor(`etcd refuses the membership change: ${error.message}`);
+        context.report.waitingFor('etcd does not accept the membership change yet');
         return undefined;
       }
     };

@@ -3,11 +3,12 @@ import { mkdir, open, readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { PROGRAM } from '@etcd-kloset/errors';
 import { type HostFiles } from '@etcd-kloset/hosts';
-import { type KnownMember, syncFolder } from '@etcd-kloset/restore';
+import { syncFolder } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 import { STATE_FOLDER } from '../host-folders.ts';
 import { parsePlan, type PlanChoices, type RecoveryPlan } from '../recovery-plan.ts';
 import { type RecoverableMember } from './member-folders.ts';
+import { type OldMember } from './members.ts';
 import { type NewHostSetup } from './set-up-new-kubeadm-host.ts';
 
 /**
@@ -38,7 +39,7 @@ export interface Journal {
    */
   readonly members?: string;
   /** Every known member of the old cluster. Journals of earlier releases lack this field. */
-  readonly oldMembers?: readonly KnownMember[];
+  readonly oldMembers?: readonly OldMember[];
   /** Set if this blank host is set up from another host's files. */
   readonly newHost?: NewHostSetup;
   /** With `--restore-manifests`, or on a blank host with etcd's package: the host paths of the files that the backup's files replace. */

@@ -39,7 +39,7 @@ export async function markControlPlaneNode(context: HostContext, name: string): 
     context.report.waitingFor(
       answer.text.startsWith('HTTP 404')
         ? 'the kubelet has not registered its node yet'
-        : `the node cannot be marked yet: ${answer.text}`,
+        : 'the API server does not accept changes to the node yet',
     );
   }
   return answer.ok;

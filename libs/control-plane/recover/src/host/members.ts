@@ -1,5 +1,11 @@
 import { type KnownMember } from '@etcd-kloset/restore';
 
+/** A member of the cluster before a recovery. Journals store it. */
+export interface OldMember extends KnownMember {
+  /** Set if etcd had removed the member before the recovery. Only its Kubernetes node can still exist. */
+  readonly isRemoved?: boolean;
+}
+
 export function formatMemberName({ name, peerUrls, id }: KnownMember): string {
   return name || `${peerUrls[0] ?? id} (never started)`;
 }

@@ -24,7 +24,7 @@ it('a recovery does not wait for an API server that rejects the admin credential
   expect(await countRequests([{ ok: false, text: 'HTTP 401 Unauthorized' }])).toBe(1);
 });
 
-it('a recovery gives up without an error on an API server that stays unhealthy, and says what it answers', async () => {
+it('a recovery gives up without an error on an API server that stays unhealthy, and shows no raw answer while it waits', async () => {
   expect(await countRequests([], 0)).toBe(1);
-  expect(report.waitingFor).toHaveBeenLastCalledWith(expect.stringContaining(starting.text));
+  expect(report.waitingFor).toHaveBeenLastCalledWith('the API server is starting');
 });

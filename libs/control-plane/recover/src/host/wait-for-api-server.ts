@@ -18,7 +18,7 @@ export async function waitForApiServer(
   if (localApiServerUrl === undefined) return;
   const isHealthyOrUnauthorized = async (): Promise<boolean> => {
     const { ok, text } = await probes.getFromApiServer({ server: localApiServerUrl, path: '/healthz' });
-    if (!ok) report.waitingFor(`the API server is not healthy yet: ${text}`);
+    if (!ok) report.waitingFor('the API server is starting');
     // Also stop waiting on HTTP 401, because the certificate in the admin kubeconfig may have expired.
     return ok || text.startsWith('HTTP 401');
   };

@@ -281,7 +281,7 @@ export function collectDataDirNotices(
   return {
     warnings: [
       ...listSingleMemberWarnings(summary, options),
-      ...listUnknownPeerUrlWarnings(summary, options, choices),
+      ...listUnknownPeerUrlWarnings(summary, options),
       ...listGeneratedTokenWarnings(options, choices),
       ...listMissingBumpWarnings(summary, options),
       ...listToolTooOldWarnings(summary, tool),
@@ -359,16 +359,13 @@ export function listSingleMemberWarnings(
 }
 
 /** Warns if the peer URL is etcd's default, because a cluster stops when a second member cannot reach the first. */
-function listUnknownPeerUrlWarnings(
-  summary: Summary,
-  options: Omit<DataDirOptions, 'dataDir'>,
-  { name }: RestoreChoices,
-): string[] {
+function listUnknownPeerUrlWarnings(summary: Summary, options: Omit<DataDirOptions, 'dataDir'>): string[] {
   const isKnown =
     options.initialCluster ?? options.initialAdvertisePeerUrls ?? findRecordedMember(summary, options);
   if (isKnown !== undefined) return [];
+  const member = options.name === undefined ? 'for the new cluster' : JSON.stringify(options.name);
   return [
-    `the snapshot has no member ${JSON.stringify(name)}, so its peer URL is ${ETCD_DEFAULT_PEER_URL}, which no other host can reach. ` +
+    `the snapshot has no member ${member}, so its peer URL is ${ETCD_DEFAULT_PEER_URL}, which no other host can reach. ` +
       'Before you add a member, correct the URL with `etcdctl member update`, or restore with --initial-advertise-peer-urls',
   ];
 }

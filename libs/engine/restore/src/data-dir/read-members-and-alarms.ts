@@ -53,10 +53,23 @@ export function isAlarmRestored(
 }
 
 /** Reads the cluster members from the snapshot's database. For an imported file this is the only source. */
-export async function readStoredMembers(snapshot: OpenedSnapshot): Promise<readonly KnownMember[]> {
+async function readStoredMembers(snapshot: OpenedSnapshot): Promise<readonly KnownMember[]> {
   if (snapshot.summary.encoding === 'opaque') return [];
   const buckets = await readNonKeyBuckets(snapshot);
   return parseMembers((name) => buckets.find((bucket) => decodeUtf8(bucket.name) === name)?.rows ?? []);
+}
+
+/**
+ * Reads the members from the snapshot's database. Returns none if they are unreliable: a `--from-member`
+ * snapshot of an earlier release lists only one member, and a database of etcd 3.5 or older may lack names.
+ */
+export async function readSnapshotMembers(snapshot: OpenedSnapshot): Promise<readonly KnownMember[]> {
+  const members = 'recovered-from' in snapshot.summary.labels ? [] : await readStoredMembers(snapshot);
+  // Treat all members as voters. A snapshot has no raft log that could correct a stale learner flag, and leaving a
+  // voter out is worse than promoting a learner.
+  return members.every(({ name }) => name !== '')
+    ? members.map((member) => ({ ...member, learner: false }))
+    : [];
 }
 
 /** Reads the granted TTL of each lease in seconds, by lease id. */

@@ -9,12 +9,19 @@ const ACCESS_KEY_PLACEHOLDER = 'ACCESS_KEY_FILE';
  * Without `--host-credentials`, `setup` would give the hosts the S3 access key of the administrator who runs it. The
  * command therefore always has that option, with a placeholder if the file's name is unknown.
  *
+ * @param installedHost a host that has kept its installation, from which `setup` copies the credentials instead
  * @returns `action` is a text without its final punctuation
  */
 export function describeHowToProtectNewHosts(
   kind: StorageKind,
   options: CommandOptions['setup'],
+  installedHost?: string,
 ): { action: string; command: string } {
+  if (installedHost !== undefined && kind === 's3')
+    return {
+      action: `If you have replaced hosts, protect the new ones. They get the access key and the channels of ${installedHost}`,
+      command: suggestCommand('setup', [], options),
+    };
   const hostCredentials = kind === 's3' ? (options.hostCredentials ?? ACCESS_KEY_PLACEHOLDER) : undefined;
   const credentialsNote =
     hostCredentials !== undefined

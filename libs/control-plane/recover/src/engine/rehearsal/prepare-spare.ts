@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type Host } from '../hosts.ts';
-import { createToolVersionCheck } from '../plan-recovery.ts';
+import { createToolVersionCheck } from '../plan-participants.ts';
 import { planRestoreToolInstallation } from '../provide-tools.ts';
 import { type Session } from '../session.ts';
 import { RecoverError } from '../../errors.ts';

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { isDrillFailure } from '@etcd-kloset/drill';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { formatRestorePoint, openNamedSnapshot } from '@etcd-kloset/restore-plan';
-import { askToRestoreNewestWrite } from '../choose-source.ts';
+import { offerNewestWrite } from '../offer-newest-write.ts';
 import { type Host, withInspectedHosts } from '../hosts.ts';
 import { describeEndedLeases } from '../leases.ts';
 import { confirmPlan, formatNumberedList } from '../phases.ts';
@@ -23,8 +23,7 @@ const START_MS = 300_000;
 export async function rehearseRecovery(sessionWithCache: Session): Promise<0 | 1> {
   const session = withoutCache(sessionWithCache);
   const { options, signal } = session;
-  const time = (await askToRestoreNewestWrite(session)) ? 'now' : options.time;
-  const point = await openRestorePoint(session, { ...options, time });
+  const point = await offerNewestWrite(session, await openRestorePoint(session, options));
   let result: RehearsalResult;
   try {
     const plan = await planRehearsal(session, point);
