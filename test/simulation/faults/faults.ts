@@ -80,16 +80,16 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'a mass deletion holds nothing',
-    file: 'libs/engine/retention/src/decide-needed.ts',
-    original: '...heldSinceMs, ...deletionsMs',
-    replacement: '...heldSinceMs',
+    file: 'libs/engine/retention/src/change-log-needs.ts',
+    original: ', ...deletionsMs',
+    replacement: '',
     caughtBy: 'hold/mass-deletion',
   },
   {
     name: 'the change log expires while a violation is open',
     file: 'libs/engine/retention/src/decide-needed.ts',
-    original: '...heldSinceMs, ...deletionsMs',
-    replacement: '...deletionsMs',
+    original: '...incidents.map((each) => findHeldWindow(history, policy, each, now)),',
+    replacement: '',
     caughtBy: 'misuse/weaker-policy',
   },
   {
@@ -117,8 +117,8 @@ export const FAULTS: readonly Fault[] = [
   {
     name: 'prune deletes the segments between the window and its base',
     file: 'libs/store/kloset/src/prune/prune-change-log.ts',
-    original: '+parseIdTime(id) < sinceMs && +modified <= arrivedSinceMs',
-    replacement: '+modified <= arrivedSinceMs',
+    original: '!isNeeded(object) && +object.modified <= arrivedSinceMs',
+    replacement: '+object.modified <= arrivedSinceMs',
     caughtBy: 'incident/old-base',
   },
   {
@@ -160,15 +160,15 @@ export const FAULTS: readonly Fault[] = [
   {
     name: 'forgotten snapshots stay locked forever',
     file: 'libs/engine/retention/src/locks.ts',
-    original: '!needed.snapshots.has(id)',
-    replacement: 'false',
+    original: '(id) => !needed.snapshots.has(id)',
+    replacement: '() => false',
     caughtBy: 'months/routine',
   },
   {
     name: "a host's forgetting lets locks expire",
     file: 'libs/engine/retention/src/locks.ts',
-    original: '!needed.snapshots.has(id)',
-    replacement: 'true',
+    original: '(id) => !needed.snapshots.has(id)',
+    replacement: '() => true',
     caughtBy: 'misuse/forget',
   },
   {

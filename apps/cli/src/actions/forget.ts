@@ -158,7 +158,12 @@ async function forgetByRules(
   const clusters = await selectClusters(store, ring, options.cluster);
   if (rules === undefined) await requireStoredPolicy(clusters);
   for (const cluster of clusters) {
-    const forgetOptions = { overrides: toPolicyOverrides({ options, sourceOf }), labels, signal };
+    const forgetOptions = {
+      overrides: toPolicyOverrides({ options, sourceOf }),
+      labels,
+      isFollowedByPrune: options.prune,
+      signal,
+    };
     const initialPlan = await planForget(cluster, forgetOptions);
     const ids = options.accept === true ? listAcceptableIncidentIds(cluster, initialPlan.incidents) : [];
     if (ids.length > 0 && options.dryRun !== true) await confirmIncidents(cluster, ids);

@@ -5,6 +5,9 @@
 import {
   createReplayPlanner,
   getLastRevision,
+  ignoreObjectError,
+  parseIdTime,
+  readSegmentOutlines,
   type SnapshotSummary,
   type Timeline,
 } from '@etcd-kloset/kloset';
@@ -20,20 +23,46 @@ import {
   getHighestRevision,
   isImportedFileTimeline,
 } from './current-timeline.ts';
+import { lacksNearBase, readExpiredBases } from './expired-bases.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import {
   findRevisionInTimelines,
   readRestorePoints,
+  type RestorePointCatalog,
   type RevisionLocation,
 } from './restore-point-catalog.ts';
 import { getRangeEndTime } from './restore-ranges.ts';
 
-export async function resolveRestorePointAtRevision(
+/** Includes the forgotten base snapshots if the listed ones lead to the revision only slowly, or not at all. */
+async function readRestorePointsForRevision(
   { cluster, summary }: NamedSnapshot,
   revision: number,
   signal: AbortSignal | undefined,
+): Promise<RestorePointCatalog> {
+  const listed = await readRestorePoints(cluster, signal, revision);
+  if (revision >= summary.revision) return listed;
+  const [location] = findRevisionInTimelines(listed.ranges, revision).slice(-1);
+  const segments =
+    location?.range.timeline.segments ??
+    (await ignoreObjectError(readSegmentOutlines(cluster, new Date(1), signal), signal)) ??
+    [];
+  const times = segments.flatMap(({ id, after, to }) =>
+    after < revision && revision <= to ? parseIdTime(id) : [],
+  );
+  if (!times.some((time) => lacksNearBase(location?.base, time))) return listed;
+  const expiredBases = await readExpiredBases(cluster, times);
+  if (expiredBases.length === 0) return listed;
+  const all = await readRestorePoints(cluster, signal, 0, expiredBases);
+  return findRevisionInTimelines(all.ranges, revision).length > 0 ? all : listed;
+}
+
+export async function resolveRestorePointAtRevision(
+  namedSnapshot: NamedSnapshot,
+  revision: number,
+  signal: AbortSignal | undefined,
 ): Promise<Resolved> {
-  const { ranges, history } = await readRestorePoints(cluster, signal, revision);
+  const { cluster, summary } = namedSnapshot;
+  const { ranges, history } = await readRestorePointsForRevision(namedSnapshot, revision, signal);
   const currentTimeline = findCurrentTimeline(history.timelines)!;
   const latestSnapshot = currentTimeline.snapshots.at(-1)!;
   const revisionLocations = findRevisionInTimelines(ranges, revision);

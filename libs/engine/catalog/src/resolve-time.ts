@@ -24,6 +24,7 @@ import {
   listSnapshotsAndSegments,
   readRecentHistory,
 } from './current-timeline.ts';
+import { lacksNearBase, readExpiredBases, withExpiredBases } from './expired-bases.ts';
 import { findKnownDamagedIds } from './known-damage.ts';
 import { findRevisionByLeaseRenewals } from './kubernetes-lease-renewal-times.ts';
 import { listIntactAndRequestedSnapshots } from './resolve-newest-write.ts';
@@ -41,13 +42,21 @@ export interface LastKnownState {
   readonly base: SnapshotSummary | undefined;
 }
 
-export async function resolveRestorePointAtTime(
+interface HistoryAtTime {
+  readonly history: StoredHistory;
+  readonly damagedIds: ReadonlySet<string>;
+  readonly lastStateBeforeTime: LastKnownState | undefined;
+  /** Whether the change log leads from a snapshot to the time. */
+  readonly isCovered: boolean;
+}
+
+async function readHistoryAtTime(
   namedSnapshot: NamedSnapshot,
+  allSnapshots: readonly SnapshotSummary[],
   time: Date,
   signal: AbortSignal | undefined,
-): Promise<Resolved> {
+): Promise<HistoryAtTime> {
   const { cluster, summary, isLatest } = namedSnapshot;
-  const allSnapshots = await listIntactAndRequestedSnapshots(namedSnapshot);
   // If the clocks of a snapshot's host and of the store disagreed, the snapshot certainly precedes the requested time
   // only if both clocks say so.
   const isBackupCertainlyBeforeTime = (each: SnapshotSummary): boolean =>
@@ -77,6 +86,27 @@ export async function resolveRestorePointAtTime(
     damagedIds = await findKnownDamagedIds(cluster, history.timelines, signal);
   }
   const lastStateBeforeTime = findLastKnownState(namedSnapshot, history, time, damagedIds);
+  const isCovered = lastStateBeforeTime?.base !== undefined && lastStateBeforeTime.state.isContinued;
+  return { history, damagedIds, lastStateBeforeTime, isCovered };
+}
+
+export async function resolveRestorePointAtTime(
+  namedSnapshot: NamedSnapshot,
+  time: Date,
+  signal: AbortSignal | undefined,
+): Promise<Resolved> {
+  const { cluster, summary, isLatest } = namedSnapshot;
+  const allSnapshots = await listIntactAndRequestedSnapshots(namedSnapshot);
+  const listed = await readHistoryAtTime(namedSnapshot, allSnapshots, time, signal);
+  const expiredBases =
+    isLatest && (!listed.isCovered || lacksNearBase(listed.lastStateBeforeTime?.base, time))
+      ? await readExpiredBases(cluster, [time])
+      : [];
+  const all =
+    expiredBases.length === 0
+      ? listed
+      : await readHistoryAtTime(namedSnapshot, withExpiredBases(allSnapshots, expiredBases), time, signal);
+  const { history, damagedIds, lastStateBeforeTime } = all.isCovered ? all : listed;
   if (isLatest && lastStateBeforeTime !== undefined)
     await requireUnambiguousLatest({ cluster, summary: lastStateBeforeTime.timeline.snapshots.at(-1)! });
   if (lastStateBeforeTime?.base !== undefined && lastStateBeforeTime.state.isContinued)

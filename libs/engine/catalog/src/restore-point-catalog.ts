@@ -2,7 +2,8 @@
  * The catalog of one cluster: which snapshots count, which of them is `latest`, and which restore points exist.
  *
  * Invariants:
- * - Forgotten snapshots, backdated imports and snapshots written with a revoked key never count.
+ * - Forgotten snapshots, backdated imports and snapshots written with a revoked key never count. Only a restore may fall back
+ *   on a base snapshot that retention has forgotten.
  * - An incomplete snapshot is never `latest`, and never the base of a restore point.
  * - Damage that the catalog can know of ends a restore range.
  */
@@ -23,6 +24,7 @@ import { findAmbiguousLatestWarning } from '@etcd-kloset/restore';
 import { readChangeLogReports } from './change-log-verification-reports.ts';
 import { listChangeLogDamage } from './change-log-damage.ts';
 import { findCurrentTimeline, readRecentHistory } from './current-timeline.ts';
+import { withExpiredBases } from './expired-bases.ts';
 import { findKnownDamagedIds } from './known-damage.ts';
 import {
   chooseBaseSnapshot,
@@ -87,19 +89,22 @@ export async function readSnapshotCatalog(cluster: Cluster): Promise<SnapshotCat
  * Lists everything that can be restored for a cluster. It needs no owner key.
  *
  * @param sinceRevision lets the result omit the history before this revision, if the cluster has had only one timeline
+ * @param expiredBases forgotten snapshots that count too
  * @throws StorageError; the signal's reason
  */
 export async function readRestorePoints(
   uncachedCluster: Cluster,
   signal?: AbortSignal,
   sinceRevision = 0,
+  expiredBases: readonly SnapshotSummary[] = [],
 ): Promise<RestorePointCatalog> {
   const cluster = withReadMemo(uncachedCluster);
   const catalog = await readSnapshotCatalog(cluster);
   const latestSnapshot = catalog.intactSnapshots.at(-1);
+  const bases = withExpiredBases(catalog.intactSnapshots, expiredBases);
   const history =
-    (await readUnbrokenHistorySince(cluster, catalog.intactSnapshots, sinceRevision, signal)) ??
-    (await readTimelinesAndAllSegments(cluster, catalog.intactSnapshots, signal));
+    (await readUnbrokenHistorySince(cluster, bases, sinceRevision, signal)) ??
+    (await readTimelinesAndAllSegments(cluster, bases, signal));
   const { timelines } = history;
   const currentTimeline = findCurrentTimeline(timelines);
   const damagedIds = await findKnownDamagedIds(cluster, timelines, signal);

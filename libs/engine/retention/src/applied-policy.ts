@@ -8,10 +8,10 @@ import {
 } from '@etcd-kloset/kloset';
 import { type RetentionPolicy } from './history.ts';
 
-/** @param time Default: now */
+/** @param time counts only the entries that had reached this store by then. Default: all */
 export function findOwnerRulesAt({ history }: StoredPolicy, time?: Date): RetentionRules | undefined {
   const { owner } = resolveLayers(
-    foldLayers(history.filter((entry) => time === undefined || entry.time <= time)),
+    foldLayers(history.filter((entry) => time === undefined || entry.storedAt <= time)),
   ).layers;
   return owner && (owner.retention ?? KEEP_ALL);
 }

@@ -4,6 +4,7 @@ import {
   createReplayPlanner,
   estimateReplayCost,
   getSnapshotRevisionSpan,
+  MAX_REPLAY_MS,
   parseIdTime,
   type SegmentOutline,
   SKEW_MS,
@@ -12,12 +13,6 @@ import {
   DEFAULT_POLICY,
 } from '@etcd-kloset/kloset';
 import { type History, type HistorySnapshot, toHistoryOfIds } from './history.ts';
-
-/**
- * A restore replays at most a day of changes. The extra hour allows for daily snapshots that are not exactly
- * 24 hours apart.
- */
-const MAX_REPLAY_MS = 25 * 3_600_000;
 
 /** Whether the change log can be replayed on a snapshot. An imported file does not say which cluster wrote it. */
 export function canBeBaseSnapshot({
@@ -61,28 +56,34 @@ interface WindowNeeds {
  * keep each replay within its limit. It also keeps a timeline's last snapshot if that has writes that the follower did not
  * store, for example just before etcd lost its data.
  *
+ * The listed snapshots serve the window as far as they can. A forgotten one is chosen only for what they leave uncovered, so
+ * the choice does not change while a lock delays a deletion.
+ *
+ * @param endMs the time in the id of the last needed segment. It is set for the window of a hold
  * @param minReplayLimitBytes see `computeMaxReplayCost`
  */
 export function findWindowNeeds(
   history: History,
-  { startMs, isHeld = false }: { readonly startMs: number; readonly isHeld?: boolean },
+  { startMs, endMs = Infinity }: { readonly startMs: number; readonly endMs?: number },
   isKept: (id: string) => boolean,
   minReplayLimitBytes?: number,
 ): WindowNeeds {
   const { timelines, damagedIds } = history;
-  const isInWindow = ({ id }: SegmentOutline): boolean => +parseIdTime(id) >= startMs;
+  const isInWindow = ({ id, lost }: SegmentOutline): boolean =>
+    lost === undefined && startMs <= +parseIdTime(id) && +parseIdTime(id) <= endMs;
   // After continuous backup has stopped, only the writes since the newest snapshot are needed.
-  const isEmpty = !isHeld && (history.changeLogEndMs ?? Infinity) < startMs;
+  const isEmpty = endMs === Infinity && (history.changeLogEndMs ?? Infinity) < startMs;
   const windowBase = findWindowBase(history, isEmpty ? Infinity : startMs);
-  const candidates = history.snapshots.filter((each) => each.state !== 'released' && canBeBaseSnapshot(each));
-  const candidatesById = new Map(candidates.map((each) => [each.id, each]));
   const baseIds = new Set<string>();
   const trustedIds = new Set(windowBase && [windowBase.id]);
   let sinceMs = windowBase === undefined ? startMs : +windowBase.time - SKEW_MS;
 
-  const visitTimeline = (timeline: Timeline): void => {
+  const isChosen = (id: string): boolean => isKept(id) || baseIds.has(id);
+
+  const visitTimeline = (timeline: Timeline, candidates: readonly HistorySnapshot[]): void => {
     const { segments } = timeline;
-    const snapshots = timeline.snapshots.filter(({ id }) => candidatesById.has(id));
+    const candidateIds = new Set(candidates.map(({ id }) => id));
+    const snapshots = timeline.snapshots.filter(({ id }) => candidateIds.has(id));
     // A repair may restore a corrupt segment, so its base snapshot is still needed.
     const planReplay = createReplayPlanner(segments);
     const planIntactReplay = segments.some(({ id }) => damagedIds.has(id))
@@ -91,12 +92,12 @@ export function findWindowNeeds(
     const windowSegments = segments.filter(isInWindow);
     // The last kept snapshot from which the change log leads to the current one.
     let base: { readonly summary: SnapshotSummary; replayBytes: number } | undefined;
+    let lastSegment: SegmentOutline | undefined;
     for (const [index, summary] of snapshots.entries()) {
       const { id } = summary;
       const next = snapshots[index + 1];
       const targetRevision = next?.revision ?? Infinity;
       const plan = planReplay(summary, targetRevision);
-      const replayBytes = estimateReplayCost(plan.segments);
       // The writes after the last snapshot never expire.
       const hasReplay = plan.segments.some(
         (each) => isInWindow(each) || (id === windowBase?.id && next === undefined),
@@ -105,17 +106,19 @@ export function findWindowNeeds(
       // The next snapshot has the same revision, so it is the base of the following changes unless it is damaged.
       const isSpare =
         targetRevision === summary.revision && windowSegments.some(({ to }) => to > targetRevision);
-      if (base !== undefined) base.replayBytes += replayBytes;
-      if (!isKept(id) && (coversWindow || isSpare)) {
+      // A restore reads a segment that spans this snapshot only once.
+      if (base !== undefined)
+        base.replayBytes += estimateReplayCost(plan.segments.filter((each) => each !== lastSegment));
+      lastSegment = plan.segments.at(-1) ?? lastSegment;
+      if (!isChosen(id) && (coversWindow || isSpare)) {
         if (base !== undefined) trustedIds.add(base.summary.id);
         if (base === undefined || damagedIds.has(base.summary.id)) {
           if (isSpare) trustedIds.add(next!.id);
           if (coversWindow || damagedIds.has(next!.id)) baseIds.add(id);
-        } else if (hasReplay && candidatesById.get(id)!.state === 'listed') {
+        } else if (hasReplay) {
           const nextTimeMs = +(
-            candidates.find(
-              (each) => each.state === 'listed' && (next === undefined ? each.id > id : each.id >= next.id),
-            )?.time ?? Infinity
+            candidates.find((each) => (next === undefined ? each.id > id : each.id >= next.id))?.time ??
+            Infinity
           );
           if (
             nextTimeMs - Date.parse(base.summary.time) > MAX_REPLAY_MS ||
@@ -128,14 +131,17 @@ export function findWindowNeeds(
         next === undefined && windowSegments.length > 0 && segments.every(({ to }) => to < summary.revision);
       if (!isKept(id) && hasUnloggedWrites) baseIds.add(id);
       if (!isKept(id) && id === windowBase?.id && windowSegments.length > 0) baseIds.add(id);
-      if (isKept(id) || baseIds.has(id)) base = { summary, replayBytes };
+      if (isChosen(id)) base = { summary, replayBytes: estimateReplayCost(plan.segments) };
       if (hasReplay && base !== undefined)
         sinceMs = Math.min(sinceMs, Date.parse(base.summary.time) - SKEW_MS);
       if ((planIntactReplay?.(summary, targetRevision) ?? plan).reachedRevision < targetRevision)
         base = undefined;
     }
   };
-  timelines?.forEach(visitTimeline);
+  const candidates = history.snapshots.filter((each) => each.state !== 'released' && canBeBaseSnapshot(each));
+  const listed = candidates.filter(({ state }) => state === 'listed');
+  for (const each of listed.length === candidates.length ? [listed] : [listed, candidates])
+    for (const timeline of timelines ?? []) visitTimeline(timeline, each);
   return { baseIds, trustedIds, sinceMs };
 }
 

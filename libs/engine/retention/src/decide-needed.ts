@@ -11,15 +11,15 @@ import { listRestoreRanges, type RestoreRange } from '@etcd-kloset/catalog';
 import {
   DEFAULT_MAX_KEEP_FOR_MS,
   isBackdatedId,
+  isChangeLogNeededAt,
   isExtraBaseSnapshot,
-  MASS_DELETION_LOOKBACK_MS,
   type NeededChangeLog,
   parseIdTime,
   selectSnapshotsForHostFiles,
 } from '@etcd-kloset/kloset';
 import { DAY_MS } from '@etcd-kloset/timing';
 import { createIntervalLookup } from './applied-policy.ts';
-import { findWindowNeeds } from './base-snapshots.ts';
+import { findChangeLogNeeds, findHeldWindow, findWindowStart } from './change-log-needs.ts';
 import { chooseSnapshotsToKeep, isVerified, type RuleName } from './choose-snapshots-to-keep.ts';
 import {
   type Decisions,
@@ -60,7 +60,7 @@ export interface Needed {
   readonly changeLog: NeededChangeLog;
   /** The promised restore points: the revisions that a restore reaches with the needed snapshots and segments. */
   readonly listRestorePoints: () => RestoreRange[];
-  /** From when every stored write can be restored, including holds. */
+  /** The start of the earliest recovery window, including those that incidents hold. */
   readonly windowStartMs: number;
   readonly incidents: readonly Incident[];
   /** The result is final once each of these snapshots has been tested for damage. */
@@ -105,6 +105,14 @@ export function decideNeeded(
     keepUnlessKept(id, 'policy');
   const isPolicyInDoubt = decisions.stored.rejected.length > 0;
   if (isPolicyInDoubt) for (const { id } of unreleased) keepUnlessKept(id, 'policy');
+  // A cluster that got its policy before its first backup was never without one.
+  const { until = new Date(0), recoveryWindowMs: earlierWindowMs = 0 } = policy.beforeFirstPolicy ?? {};
+  const isFirstPolicyNew =
+    policy.beforeFirstPolicy !== undefined && unreleased.some(({ time }) => time < until);
+  for (const { id, state } of isFirstPolicyNew ? unreleased : [])
+    // Some stores report whole seconds.
+    if (state === 'listed' || +(decisions.forgottenAt.get(id) ?? Infinity) > +until - 1000)
+      keepUnlessKept(id, 'policy');
 
   for (const { time, evidenceIds } of incidents) {
     const earlier = unreleased.filter((each) => each.time <= time);
@@ -124,16 +132,18 @@ export function decideNeeded(
   const intactId = complete.findLast((each) => isVerified(each) && !history.damagedIds.has(each.id))?.id;
   keepUnlessKept(intactId, 'newest-proven');
 
-  const windowStartMs = isPolicyInDoubt ? -Infinity : findWindowStart(history, policy, incidents, now);
-  const keptIds = new Set(snapshots.keys());
-  const window = findWindowNeeds(
+  const recoveryWindowMs = Math.max(policy.recoveryWindowMs, isFirstPolicyNew ? earlierWindowMs : 0);
+  const startMs = isPolicyInDoubt
+    ? -Infinity
+    : findWindowStart(history, { ...policy, recoveryWindowMs }, now);
+  const windows = [...incidents.map((each) => findHeldWindow(history, policy, each, now)), { startMs }];
+  const { baseIds, trustedIds, ...periods } = findChangeLogNeeds(
     history,
-    { startMs: windowStartMs, isHeld: incidents.length > 0 },
-    (id) => keptIds.has(id),
+    windows,
+    new Set(snapshots.keys()),
     minReplayLimitBytes,
   );
-  for (const id of window.baseIds) keep(id, 'followed');
-  const sinceMs = windowStartMs === Infinity ? Infinity : window.sinceMs;
+  for (const id of baseIds) keep(id, 'followed');
   // The day allows for clock skew.
   const oldestMs = history.snapshots
     .filter(({ id, state }) => state === 'listed' || snapshots.has(id))
@@ -145,8 +155,8 @@ export function decideNeeded(
   return {
     snapshots,
     changeLog: {
-      sinceMs,
-      arrivedSinceMs: windowStartMs,
+      ...periods,
+      arrivedSinceMs: startMs,
       orphanedBeforeMs: oldestMs === Infinity ? -Infinity : oldestMs - DAY_MS,
     },
     listRestorePoints: () =>
@@ -154,12 +164,12 @@ export function decideNeeded(
         listRestoreRanges({
           ...timeline,
           snapshots: timeline.snapshots.filter(({ id }) => snapshots.has(id)),
-          segments: timeline.segments.filter(({ id }) => +parseIdTime(id) >= sinceMs),
+          segments: timeline.segments.filter(({ id }) => isChangeLogNeededAt(periods, +parseIdTime(id))),
         }),
       ),
-    windowStartMs,
+    windowStartMs: Math.min(...windows.map((each) => each.startMs)),
     incidents,
-    trustedIds: new Set([...window.trustedIds, ...(intactId === undefined ? [] : [intactId])]),
+    trustedIds: new Set([...trustedIds, ...(intactId === undefined ? [] : [intactId])]),
   };
 }
 
@@ -223,22 +233,4 @@ function* listPromisedAt(
     if (keepForMs !== undefined && +snapshot.time + Math.min(keepForMs, maxKeepForMs) > +time)
       yield [snapshot.id, 'requested'];
   }
-}
-
-/**
- * An incident keeps the window that the cluster had at its time. The hold of a mass deletion also covers the minutes that
- * the detection reads, so that the next run finds the same deletion. A window of zero asks to delete the whole change log.
- */
-function findWindowStart(
-  { massDeletionTimes }: History,
-  { recoveryWindowMs, massDeletion }: RetentionPolicy,
-  incidents: readonly Incident[],
-  now: Date,
-): number {
-  const heldSinceMs = incidents.map(({ time }) => Math.min(+time, +now) - recoveryWindowMs - 1);
-  if (recoveryWindowMs === 0) return Math.min(...heldSinceMs);
-  const deletionsMs = massDeletionTimes
-    .filter((time) => +now - +time <= massDeletion.hold + MASS_DELETION_LOOKBACK_MS)
-    .map((time) => +time - MASS_DELETION_LOOKBACK_MS);
-  return Math.min(+now - recoveryWindowMs, ...heldSinceMs, ...deletionsMs);
 }

@@ -85,7 +85,7 @@ describe('the replay limit in retention', () => {
     }
     const [segment] = await readSegmentOutlines(cluster, new Date(1));
     const options = {
-      rules: { last: 1 },
+      overrides: { option: { retention: { last: 1 } } },
       minReplayLimitBytes: segmentsWithinLimit * estimateReplayCost([segment!]),
     };
     expect(await listKept(options)).toEqual(expected.map((index) => ids[index]));

@@ -6,6 +6,7 @@ import {
   announceChange,
   type Cluster,
   ensurePruneFence,
+  getDeletionPolicy,
   keepsAtLeastAsMuch,
   listWitnessedPolicyIds,
   putPolicyWitness,
@@ -22,7 +23,7 @@ import { type KeepReason, type Needed } from './decide-needed.ts';
 import { hasLabels, type HistorySnapshot } from './history.ts';
 import { type Incident } from './incident.ts';
 import { recordOverride } from './overrides.ts';
-import { readClusterState, readNeeded, withChangeLog } from './read-history.ts';
+import { readClusterState, readNeeded, withChangeLog, withMassDeletions } from './read-history.ts';
 import { isDisputed, releaseSnapshots } from './release-snapshots.ts';
 import { findAnomaly, type RetentionAnomaly, withoutNewerEpochs } from './review.ts';
 
@@ -39,6 +40,8 @@ export interface ForgetOptions {
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** Plans as if this key had confirmed these incidents, for a preview. */
   readonly assumeConfirmed?: readonly string[] | undefined;
+  /** Set if a prune with the same overrides follows. Only then is the recovery window of a cluster without a policy known. */
+  readonly isFollowedByPrune?: boolean | undefined;
   /** See `decideNeeded`. */
   readonly minReplayLimitBytes?: number | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -80,24 +83,44 @@ export async function planForget(cluster: Cluster, options: ForgetOptions = {}):
     ...read.decisions.confirmations,
     { signer: cluster.ring.role, incidents: assumeConfirmed },
   ];
-  const state = { ...read, decisions: { ...read.decisions, confirmations } };
-  const { stored } = state.decisions;
+  const { stored } = read.decisions;
   const now = await cluster.store.storage.now().catch(() => new Date());
-  const { promised: policy, listed } = resolveClusterPolicy(cluster, stored, options.overrides);
+  const { promised: policy, listed, findSource } = resolveClusterPolicy(cluster, stored, options.overrides);
   const rules = listed.retention;
   if (rules !== undefined) validateRetentionRules(rules);
+  const state = await withMassDeletions(
+    { ...read, decisions: { ...read.decisions, confirmations } },
+    policy,
+    now,
+    signal,
+  );
   const promised = await readNeeded(state, policy, now, minReplayLimitBytes);
   const isNeededAgain = ({ id, state }: HistorySnapshot): boolean =>
     state === 'expired' &&
     !isDisputed(promised, id) &&
     promised.snapshots.get(id)?.some((reason) => !['held', 'policy', 'newest'].includes(reason)) === true;
-  const snapshots = state.history.snapshots.flatMap((each): HistorySnapshot[] =>
-    isNeededAgain(each) ? [{ ...each, state: 'listed' }] : each.state === 'listed' ? [each] : [],
+  const afterRevival = state.history.snapshots.map((each): HistorySnapshot =>
+    isNeededAgain(each) ? { ...each, state: 'listed' } : each,
   );
-  // A prune may keep the change log for longer than the policy says, so all of it keeps its base snapshots.
-  const listedPolicy = { ...listed, recoveryWindowMs: Infinity, labels };
-  const listedState = { ...state, history: { ...state.history, snapshots } };
-  let kept = (await readNeeded(listedState, listedPolicy, now, minReplayLimitBytes)).snapshots;
+  const snapshots = afterRevival.filter((each) => each.state === 'listed');
+  // Without a policy, a separate prune may keep any part of the change log.
+  const isWindowKnown =
+    getDeletionPolicy(stored) !== undefined ||
+    options.isFollowedByPrune === true ||
+    !['default', 'writer'].includes(findSource('recoveryWindowMs'));
+  const listedPolicy = { ...listed, labels, ...(!isWindowKnown && { recoveryWindowMs: Infinity }) };
+  // The rules that a user names select from the list, so they bring no forgotten snapshot back.
+  const isOverridden =
+    rules !== policy.retention ||
+    listed.snapshotIntervalMs !== policy.snapshotIntervalMs ||
+    Object.keys(labels ?? {}).length > 0;
+  const listedState = {
+    ...state,
+    history: { ...state.history, snapshots: isOverridden ? snapshots : afterRevival },
+  };
+  const isDecided = !isOverridden && isWindowKnown && !state.history.snapshots.some(isNeededAgain);
+  let kept = (isDecided ? promised : await readNeeded(listedState, listedPolicy, now, minReplayLimitBytes))
+    .snapshots;
   const followsPolicy =
     rules === undefined || policy.retention === undefined || keepsAtLeastAsMuch(rules, policy.retention);
   const getReasons = (id: string): readonly KeepReason[] => {

@@ -3,6 +3,9 @@ import {
   type DecideLocks,
   type ExtendedLocks,
   type ExtendOptions,
+  changeLogPrefix,
+  ignoreObjectError,
+  isChangeLogNeededAt,
   lockNeededObjects,
   type LockOptions,
   type LockSurvey,
@@ -15,8 +18,15 @@ import {
 } from '@etcd-kloset/kloset';
 import { DAY_MS } from '@etcd-kloset/timing';
 import { findWindowBase, findChangeLogStartByIds } from './base-snapshots.ts';
-import { type History, toHistoryOfIds } from './history.ts';
-import { readClusterState, readNeeded, withChangeLog, withMassDeletions } from './read-history.ts';
+import { decideNeeded, type Needed } from './decide-needed.ts';
+import { type History, type HistorySnapshot, type RetentionPolicy, toHistoryOfIds } from './history.ts';
+import {
+  type ClusterState,
+  readClusterState,
+  readNeeded,
+  withChangeLog,
+  withMassDeletions,
+} from './read-history.ts';
 
 interface WithOverrides {
   readonly overrides?: ClusterOverrides | undefined;
@@ -57,7 +67,7 @@ function createLockDecider(
       // Without a key, no decision can be verified, so every snapshot counts.
       return {
         releasedIds: new Set(),
-        changeLogSinceMs: findChangeLogStartByIds(listing.snapshots, now),
+        changeLog: { sinceMs: findChangeLogStartByIds(listing.snapshots, now) },
         openSinceMs: findOpenSince(toHistoryOfIds(listing.snapshots)),
         effective: resolvePolicy({ policy: undefined }, { addressLock: storage.lock?.requestedTerms }),
       };
@@ -69,13 +79,52 @@ function createLockDecider(
     // Reading the change log takes many requests. It is skipped while the first locks cover whatever it could add.
     if (policy.massDeletion.hold > periodMs / 2) state = await withMassDeletions(state, policy, now, signal);
     let needed = await readNeeded(state, policy, now);
-    if (state.deletableIds.size > 0 && +now - needed.windowStartMs > periodMs - 2 * DAY_MS)
+    if (
+      state.deletableIds.size + needed.incidents.length > 0 &&
+      +now - needed.windowStartMs > periodMs - 2 * DAY_MS
+    )
       needed = await readNeeded(await withChangeLog(state, signal), policy, now);
     return {
-      releasedIds: new Set([...state.deletableIds].filter((id) => !needed.snapshots.has(id))),
-      changeLogSinceMs: needed.changeLog.sinceMs,
+      releasedIds: new Set([
+        ...[...state.deletableIds].filter((id) => !needed.snapshots.has(id)),
+        ...(await findLapsedIds(state, policy, needed, signal)),
+      ]),
+      changeLog: needed.changeLog,
       openSinceMs: findOpenSince(state.history),
       effective,
     };
   };
+}
+
+/**
+ * Finds the listed snapshots that the next run of retention forgets. If the last run has left an unneeded snapshot in the list,
+ * it had a reason that the policy does not show, such as its options or a missing copy, so that snapshot stays locked.
+ */
+async function findLapsedIds(
+  { cluster, journal, history, decisions }: ClusterState,
+  policy: RetentionPolicy,
+  needed: Needed,
+  signal: AbortSignal | undefined,
+): Promise<string[]> {
+  const listed = history.snapshots.filter(({ id, state }) => state === 'listed' && !needed.snapshots.has(id));
+  if (listed.length === 0) return [];
+  const findFirstSegment = async (): Promise<boolean> => {
+    for await (const _object of cluster.store.storage.list(changeLogPrefix(cluster.id), { signal }))
+      return true;
+    return false;
+  };
+  const hasChangeLog = (await ignoreObjectError(findFirstSegment(), signal)) ?? true;
+  // Only the whole change log would show which snapshots of a recovery window are its bases.
+  const isNeeded = ({ snapshots, changeLog }: Needed, { id, time }: HistorySnapshot): boolean =>
+    snapshots.has(id) || (hasChangeLog && isChangeLogNeededAt(changeLog, +time));
+  // A run under another policy shows nothing.
+  const policyArrivedAt = decisions.stored.history.at(-1)?.storedAt ?? new Date(0);
+  const lastRun =
+    journal.findLast(({ type, storedAt }) => type === 'retention' && storedAt >= policyArrivedAt)?.time ??
+    new Date(0);
+  const snapshotsThen = history.snapshots.filter(({ time }) => time <= lastRun);
+  const neededThen = decideNeeded({ ...history, snapshots: snapshotsThen }, policy, decisions, lastRun);
+  return listed.flatMap((each) =>
+    !isNeeded(needed, each) && (each.time > lastRun || isNeeded(neededThen, each)) ? each.id : [],
+  );
 }

@@ -19,6 +19,7 @@ import {
   readSnapshotHistory,
   type ReadSummary,
   readTimelinesAndAllSegments,
+  type SegmentOutline,
   selectWitnessedPolicyIds,
   type SnapshotDecisions,
   type SnapshotHistory,
@@ -46,6 +47,8 @@ export interface ClusterState {
   readonly decisions: Decisions;
   /** The forgotten snapshots that no unreadable entry may have pinned. */
   readonly deletableIds: ReadonlySet<string>;
+  /** The whole change log, once {@link withChangeLog} has read it. */
+  readonly segments?: readonly SegmentOutline[];
 }
 
 interface ReadOptions {
@@ -194,6 +197,7 @@ export async function withMassDeletions(
     massDeletion,
     new Date(+now - massDeletion.hold),
     signal,
+    state.segments,
   );
   return { ...state, history: { ...state.history, massDeletionTimes: deletions.map(({ since }) => since) } };
 }
@@ -209,7 +213,7 @@ export async function withChangeLog(state: ClusterState, signal?: AbortSignal): 
   const damagedIds = new Set(segments.flatMap(({ id, digest }) => (damagedDigests.has(digest) ? id : [])));
   const timesMs = [...segments, ...skipped].map(({ id }) => +parseIdTime(id));
   const changeLogEndMs = timesMs.length === 0 ? undefined : timesMs.reduce((a, b) => Math.max(a, b));
-  return { ...state, history: { ...history, timelines, changeLogEndMs, damagedIds } };
+  return { ...state, segments, history: { ...history, timelines, changeLogEndMs, damagedIds } };
 }
 
 /**

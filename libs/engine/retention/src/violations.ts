@@ -3,11 +3,15 @@ import { formatCountWithNoun } from '@etcd-kloset/errors';
 import {
   formatPolicyChanges,
   isAboutPin,
+  JOURNAL_TOLERANCE_MS,
   type JournalEntry,
   type KeyRole,
   parsePinExpiry,
+  REPLICA_POLICY_ENTRY,
   type SnapshotSummary,
+  type StoredPolicy,
 } from '@etcd-kloset/kloset';
+import { HOUR_MS } from '@etcd-kloset/timing';
 import { findOwnerRulesAt } from './applied-policy.ts';
 import { chooseUndisputedSnapshots } from './choose-snapshots-to-keep.ts';
 import { type Decisions, type History, isDatedAfter } from './history.ts';
@@ -55,14 +59,16 @@ export function findViolations(
     ...recorded,
     ...findForgetting(history, decisions, new Set(recorded.flatMap(({ snapshots }) => snapshots))),
     ...findUnpinning(decisions),
-    ...stored.refused.map((entry) =>
-      buildViolation(
-        `violation/${entry.id}`,
-        'weakened',
-        entry,
-        `tried to change the policy: ${formatPolicyChanges(entry.changes)}`,
+    ...stored.refused
+      .filter((entry) => !wasOvertaken(entry, stored))
+      .map((entry) =>
+        buildViolation(
+          `violation/${entry.id}`,
+          'weakened',
+          entry,
+          `tried to change the policy: ${formatPolicyChanges(entry.changes)}`,
+        ),
       ),
-    ),
   ];
   const unreadable = stored.rejected.map(({ id, time, storedAt, error }): Suspicion => ({
     id: `unreadable/${id}`,
@@ -77,6 +83,31 @@ export function findViolations(
     isViolation: true,
   }));
   return [...unreadable, ...againstOwner.filter(({ time }) => needsOwner(time))];
+}
+
+/** Whether a replica recorded its own policy before a copy brought an earlier, stronger one of the owner. */
+function wasOvertaken({ type, order, storedAt }: JournalEntry<unknown>, { history }: StoredPolicy): boolean {
+  return (
+    type === REPLICA_POLICY_ENTRY.name &&
+    history.some(
+      (each) =>
+        each.signer === 'owner' && each.order < order && +each.storedAt > +storedAt + JOURNAL_TOLERANCE_MS,
+    )
+  );
+}
+
+/** A run of retention writes its markers within this time after it has read the policy. */
+const MAX_RUN_MS = HOUR_MS;
+
+/**
+ * Returns the owner's rules that an honest program may have applied when it wrote a marker. A replica receives a policy
+ * later than its date, so the time of its arrival in this store counts.
+ */
+function listRulesKnownAt(stored: StoredPolicy, time: Date): ReturnType<typeof findOwnerRulesAt>[] {
+  const replacedRules = stored.history
+    .filter(({ storedAt }) => +time - MAX_RUN_MS < +storedAt && storedAt <= time)
+    .flatMap(({ storedAt }) => findOwnerRulesAt(stored, new Date(+storedAt - 1)) ?? []);
+  return [findOwnerRulesAt(stored, time), ...replacedRules];
 }
 
 function describeForgetting(count: number): string {
@@ -131,16 +162,19 @@ function findForgetting(
       const time = new Date(Math.max(+(forgottenAt.get(id) ?? 0), +(entry?.storedAt ?? 0)));
       return { signer: 'keeper' as const, epoch: forgottenMarkers.get(id)?.epoch, ...entry, time, id };
     });
-  return [...Map.groupBy(suspects, ({ time }) => findOwnerRulesAt(stored, time))].flatMap(
-    ([rules, forgotten]) => {
-      const keptThen = listForgottenAgainstRules(history, rules);
-      const found = forgotten.filter(({ id }) => keptThen.includes(id)).sort((a, b) => +a.time - +b.time);
-      const ids = found.map(({ id }) => id).sort();
-      return found.length === 0
-        ? []
-        : buildViolation(`forgotten/${ids[0]!}`, 'forgotten', found[0]!, describeForgetting(ids.length), ids);
-    },
-  );
+  const groups = Map.groupBy(suspects, ({ time }) => JSON.stringify(listRulesKnownAt(stored, time)));
+  return [...groups.values()].flatMap((forgotten) => {
+    const keptThen = listRulesKnownAt(stored, forgotten[0]!.time).map((rules) =>
+      listForgottenAgainstRules(history, rules),
+    );
+    const found = forgotten
+      .filter(({ id }) => keptThen.every((ids) => ids.includes(id)))
+      .sort((a, b) => +a.time - +b.time);
+    const ids = found.map(({ id }) => id).sort();
+    return found.length === 0
+      ? []
+      : buildViolation(`forgotten/${ids[0]!}`, 'forgotten', found[0]!, describeForgetting(ids.length), ids);
+  });
 }
 
 export function listForgottenAgainstRules(

@@ -62,6 +62,7 @@ export {
   epochAnnouncementName,
   EPOCHS_PREFIX,
   changeLogObjectName,
+  changeLogPrefix,
   getIdHourPrefix,
   isMergedObjectId,
   getSegmentId,
@@ -241,6 +242,7 @@ export {
   toSegmentOutline,
 } from './change-log/segment-header-summaries.ts';
 export { createReplayPlanner, planReplay, type ReplayPlan } from './change-log/replay-plan.ts';
+export { isChangeLogNeededAt } from './prune/prune-decision.ts';
 export { findHoles, formatRevisionSpan, getSnapshotRevisionSpan } from './change-log/change-log-holes.ts';
 export {
   type Checkpoint,
@@ -468,6 +470,7 @@ export {
   EXTRA_BASE_FULL_EVERY_MS,
   EXTRA_BASE_LABELS,
   computeMaxReplayCost,
+  MAX_REPLAY_MS,
   isExtraBaseSnapshot,
   estimateReplayCost,
   MIN_REPLAY_LIMIT_BYTES,
@@ -490,6 +493,7 @@ export {
   listJournalForPolicy,
   foldLayers,
   resolveLayers,
+  REPLICA_POLICY_ENTRY,
   withStoreRules,
 } from './policy/read-policy.ts';
 export {

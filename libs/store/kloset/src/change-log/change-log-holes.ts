@@ -39,6 +39,11 @@ export function getSnapshotRevisionSpan({
   return { after: (encoding === 'rows' ? Math.max(1, compactRevision) : endRevision) - 1, to: endRevision };
 }
 
+/** Prune and `repair` both account for missing revisions with `lost`. Prune's segment is at their start, and the other at their end. */
+export function isExpiryRecord({ to, lost }: Pick<SegmentHeader, 'to' | 'lost'>): boolean {
+  return lost?.[0] === to;
+}
+
 /**
  * @param segments of one timeline
  * @param snapshotSpans the revision range that each snapshot of that timeline contains
@@ -72,12 +77,11 @@ export function findHoles<Segment extends LinkedSegment>(
       !continuesLostSegment(nextSegment, spanStart, snapshotSpans)
     )
       continue;
-    const isAcknowledged = segments.some(
-      ({ lost: acknowledgedLostRange }) =>
-        acknowledgedLostRange !== undefined &&
-        acknowledgedLostRange[0] <= revisionBeforeHole &&
-        spanStart <= acknowledgedLostRange[1],
+    const records = segments.filter(
+      ({ lost }) => lost !== undefined && lost[0] <= revisionBeforeHole && spanStart <= lost[1],
     );
+    if (records.some(isExpiryRecord)) continue;
+    const isAcknowledged = records.length > 0;
     if (
       !segments.some(
         ({ missed: retractedRange }) =>

@@ -13,6 +13,7 @@
  */
 import { MINUTE_MS } from '@etcd-kloset/timing';
 import { type Cluster } from '../cluster/cluster-folder.ts';
+import { parseIdTime } from '../format/object-names.ts';
 import { type SnapshotSummary } from '../format/snapshot-summary.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
 import { collectActivityByTimeline, type CountedSegment } from './activity-counts.ts';
@@ -36,7 +37,7 @@ import {
   isRoutinelyDeletedKind,
   type RoutineDeletions,
 } from './routine-deletions.ts';
-import { readSegmentOutlines } from './segment-header-summaries.ts';
+import { readSegmentOutlines, type SegmentOutline, SKEW_MS } from './segment-header-summaries.ts';
 import { type SegmentActivity } from './segment-schema.ts';
 import { MASS_DELETION_LIMITS } from '../policy/policy-settings.ts';
 
@@ -351,6 +352,7 @@ function computeMedian(values: readonly number[]): number {
 /**
  * Reads the change log and returns the mass deletions that ended after a time, oldest first.
  *
+ * @param knownSegments the whole change log, if the caller has read it
  * @throws StorageError; the signal's reason
  */
 export async function readMassDeletions(
@@ -358,8 +360,12 @@ export async function readMassDeletions(
   policy: Omit<MassDeletionPolicy, 'hold'>,
   since: Date,
   signal?: AbortSignal,
+  knownSegments?: readonly SegmentOutline[],
 ): Promise<MassDeletion[]> {
-  const segments = await readSegmentOutlines(cluster, new Date(+since - MASS_DELETION_HISTORY_MS), signal);
+  const start = new Date(+since - MASS_DELETION_HISTORY_MS);
+  const segments =
+    knownSegments?.filter(({ id }) => +parseIdTime(id) >= +start - SKEW_MS) ??
+    (await readSegmentOutlines(cluster, start, signal));
   // Check without the snapshots first. For most clusters this finds nothing, and they need not be read.
   if (findMassDeletions(segments, [], policy).length === 0) return [];
   const { snapshots } = await listSnapshots([cluster]);

@@ -22,6 +22,12 @@ export function isExtraBaseSnapshot({
   return labels?.[EXTRA_BASE_LABEL] !== undefined;
 }
 
+/**
+ * A restore replays at most a day of changes. The extra hour allows for daily snapshots that are not exactly
+ * 24 hours apart.
+ */
+export const MAX_REPLAY_MS = 25 * 3_600_000;
+
 /** The lowest replay limit. A replay of this size takes less time than starting the program. */
 export const MIN_REPLAY_LIMIT_BYTES = 16 * 1024 * 1024;
 /** The maximum size of a replay, as a fraction of its base snapshot's size. */

@@ -87,8 +87,8 @@ export const descriptionSchema = z.object({
    */
   missed: z.tuple([revision, revision]).optional(),
   /**
-   * A repair found no copy of the revisions greater than the first number and up to the second. A segment with this
-   * field has no rows.
+   * The revisions greater than the first number and up to the second have expired, or a repair found no copy of them. A
+   * segment with this field has no rows.
    */
   lost: z.tuple([revision, revision]).optional(),
   /** etcd's own hashes, against which restore points are verified. */

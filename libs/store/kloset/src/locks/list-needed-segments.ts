@@ -16,6 +16,7 @@ import {
   parseIdTime,
   parseObjectName,
 } from '../format/object-names.ts';
+import { isChangeLogNeededAt } from '../prune/prune-decision.ts';
 import { type NeededName } from './list-needed-objects.ts';
 import { computeLockSchedule, type LockShare, tryReadLock } from './lock-schedule.ts';
 import { type ClusterLockPlan } from './plan-cluster-locks.ts';
@@ -40,9 +41,9 @@ export async function listNeededSegments(
   now: Date,
   signal: AbortSignal | undefined,
 ): Promise<NeededName[]> {
-  const { changeLogSinceMs, openSinceMs } = plan.decision;
-  if (changeLogSinceMs === Infinity) return [];
-  const segments = (await listSegmentsSince(plan, Math.max(0, changeLogSinceMs), signal)).map(
+  const { changeLog, openSinceMs } = plan.decision;
+  if (changeLog.sinceMs === Infinity) return [];
+  const segments = (await listSegmentsSince(plan, Math.max(0, changeLog.sinceMs), signal)).filter(({ id }) => isChangeLogNeededAt(changeLog, +parseIdTime(id))).map(
     (object): Segment => ({
       ...object,
       share: +parseIdTime(object.id) >= openSinceMs ? 'whole' : 'half',

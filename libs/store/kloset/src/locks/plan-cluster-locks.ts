@@ -9,6 +9,7 @@ import { clusterPrefix, journalPrefix, parseObjectName } from '../format/object-
 import { type JournalObject, toJournalObject } from '../journal/journal.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
+import { type NeededChangeLog } from '../prune/prune-decision.ts';
 import { type Store } from '../store/store.ts';
 import { listVersionedObjects, type VersionedObject } from './stored-versions.ts';
 import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
@@ -28,8 +29,7 @@ export interface ClusterLockPlan extends Pick<Cluster, 'store' | 'id'> {
 interface LockDecision {
   /** The snapshots whose locks may expire. */
   readonly releasedIds: ReadonlySet<string>;
-  /** The earliest time in the id of a needed segment. */
-  readonly changeLogSinceMs: number;
+  readonly changeLog: Pick<NeededChangeLog, 'sinceMs' | 'gaps'>;
   /** Future restore points build on the segments from this time on. */
   readonly openSinceMs: number;
   readonly effective: EffectivePolicy;

@@ -42,7 +42,10 @@ export type PolicySource = KeyRole | 'default' | 'configuration' | 'variable' | 
 export type RetentionValues = Pick<
   ProtectionPolicy,
   'retention' | 'recoveryWindowMs' | 'snapshotIntervalMs' | 'maxKeepForMs' | 'massDeletion'
->;
+> & {
+  /** Set while a cluster's first policy can still be corrected. Having no policy keeps everything, apart from a named window. */
+  readonly beforeFirstPolicy?: { readonly until: Date; readonly recoveryWindowMs: number } | undefined;
+};
 
 export interface EffectivePolicy {
   readonly policy: ProtectionPolicy;
@@ -116,6 +119,12 @@ export function resolvePolicy(
   };
   const findUndeletable = (now: Date): ProtectionPolicy =>
     withPolicyValues(toRecentPromise(stored, deletionPolicy, now), permitted);
+  const withFirstPolicy = (values: RetentionValues, now: Date): RetentionValues => {
+    const until = stored.history?.find(({ signer }) => signer !== 'writer')?.time;
+    return until !== undefined && +until > +now - POLICY_GRACE_MS
+      ? { ...values, beforeFirstPolicy: { until, recoveryWindowMs: permitted.recoveryWindowMs ?? Infinity } }
+      : values;
+  };
   return {
     policy,
     findSource(name) {
@@ -131,11 +140,14 @@ export function resolvePolicy(
     firstLock: lock && addressLock ? { ...addressLock, days: Math.min(addressLock.days, lock.days) } : lock,
     listed,
     promised,
-    findUndeletable,
+    findUndeletable: (now) => withFirstPolicy(findUndeletable(now), now),
     findProtected: (now) =>
-      [findUndeletable(now), listed].reduce(
-        strengthenPolicy,
-        toRecentPromise(stored, getDeletionPolicy(stored), now),
+      withFirstPolicy(
+        [findUndeletable(now), listed].reduce(
+          strengthenPolicy,
+          toRecentPromise(stored, getDeletionPolicy(stored), now),
+        ),
+        now,
       ),
   };
 }

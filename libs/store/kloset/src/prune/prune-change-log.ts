@@ -21,7 +21,8 @@ import { deleteRolledUpSegments } from './delete-rolled-up-segments.ts';
 import { isJoinedObjectIntact, joinOldSegments, SETTLED_MS } from './join-segments.ts';
 import { type ObjectDeleter } from './object-deleter.ts';
 import { MAX_RENEWAL_MS } from '../locks/lock-schedule.ts';
-import { type NeededChangeLog, type PruneDecision } from './prune-decision.ts';
+import { isChangeLogNeededAt, type NeededChangeLog, type PruneDecision } from './prune-decision.ts';
+import { withExpiryRecords } from './expiry-records.ts';
 import { LOCK_MARGIN_MS } from '@etcd-kloset/storage';
 
 const DELETE_CONCURRENCY = 16;
@@ -37,18 +38,22 @@ interface Options {
 
 /**
  * The age of a joined object counts from when it was joined, which is an hour or more after its segments. It expires earlier
- * if a later object does, so that the change log never gets a hole.
+ * if a later object does, so that no needed part of the change log gets a hole.
  */
 function createExpiryPredicate(
-  { sinceMs, arrivedSinceMs, orphanedBeforeMs }: NeededChangeLog,
+  changeLog: NeededChangeLog,
   listed: readonly ListedSegment[],
 ): (object: ListedSegment) => boolean {
-  const isExpired = ({ id, modified }: ListedSegment): boolean =>
-    (+parseIdTime(id) < sinceMs && +modified <= arrivedSinceMs) || +modified <= orphanedBeforeMs;
+  const { arrivedSinceMs, orphanedBeforeMs, gaps = [] } = changeLog;
+  const isNeeded = ({ id }: ListedSegment): boolean => isChangeLogNeededAt(changeLog, +parseIdTime(id));
+  const isHeld = (object: ListedSegment): boolean =>
+    isNeeded(object) && gaps.some(({ afterMs }) => +parseIdTime(object.id) <= afterMs);
+  const isExpired = (object: ListedSegment): boolean =>
+    (!isNeeded(object) && +object.modified <= arrivedSinceMs) || +object.modified <= orphanedBeforeMs;
   const expiredUntilMs = listed
     .filter(isExpired)
     .reduce((latest, { id, modified }) => Math.max(latest, Math.min(+parseIdTime(id), +modified)), 0);
-  return (object) => isExpired(object) || +parseIdTime(object.id) < expiredUntilMs;
+  return (object) => isExpired(object) || (+parseIdTime(object.id) < expiredUntilMs && !isHeld(object));
 }
 
 /**
@@ -75,10 +80,13 @@ export async function pruneChangeLog(
     now,
     lockDays,
   );
-  await tryDeleteInBatches(cluster, deletableObjects, deleter, ({ size }) => {
-    deleter.addToFreedTotals(size);
-    removedCount++;
-  });
+  const deleteExpired = (): Promise<boolean> =>
+    tryDeleteInBatches(cluster, deletableObjects, deleter, ({ size }) => {
+      deleter.addToFreedTotals(size);
+      removedCount++;
+    });
+  const mayLeaveGap = !dryRun && deletableObjects.length > 0 && (changeLog.gaps ?? []).length > 0;
+  await (mayLeaveGap ? withExpiryRecords(cluster, deletableObjects, now, deleteExpired, signal) : deleteExpired());
   if (dryRun) return removedCount;
   const remainingObjects = segmentObjects.filter((each) => !isExpired(each));
   const indexObjects = allObjects.filter(({ id }) => isIndexId(id));
@@ -161,11 +169,14 @@ function findObsoleteIndexes(
 ): ListedSegment[] {
   const hourOldIndexes = indexes.filter(({ modified }) => +now - +modified >= SETTLED_MS);
   const currentIndexes = new Set(withoutSupersededIndexes(hourOldIndexes));
-  const oldestSegmentTimeMs = segments[0] === undefined ? Infinity : +parseIdTime(segments[0].id);
+  const timesMs = segments.map(({ id }) => +parseIdTime(id));
   const supersededIndexes = new Set(hourOldIndexes.filter((each) => !currentIndexes.has(each)));
-  return indexes.filter(
-    (each) => supersededIndexes.has(each) || parseIndexPeriod(each.id).untilMs <= oldestSegmentTimeMs,
-  );
+  return indexes.filter((each) => {
+    const { fromMs, untilMs } = parseIndexPeriod(each.id);
+    // A merged object has the time of its last segment, which may be after the end of a short period.
+    const isEmpty = !timesMs.some((timeMs) => fromMs <= timeMs && timeMs < untilMs + SETTLED_MS);
+    return supersededIndexes.has(each) || isEmpty || untilMs <= timesMs[0]!;
+  });
 }
 
 /** A file system keeps the folder of a series whose segments are deleted, and every reader would list it. */
