@@ -35,6 +35,7 @@ import {
   expectPromisesKept,
   expectRepaired,
   expectWindowKept,
+  findPromisedWindowMs,
 } from './oracle/command-results.ts';
 import { scheduler } from './runtime/scheduler.ts';
 import { CLUSTER_NAME, Keys, type World } from './world.ts';
@@ -114,7 +115,7 @@ async function execute(world: World, event: HistoryEvent): Promise<unknown> {
       return importSnapshotFile(world, event);
     case 'forget': {
       const store = world.stores[event.store];
-      return expectWindowKept(world, store, Infinity, async () =>
+      return expectWindowKept(world, store, findPromisedWindowMs(world), async () =>
         applyForgetPlan(
           await planForget(store.cluster(), {
             overrides: { option: { retention: { last: event.last } } },

@@ -25,6 +25,12 @@ it('months of maintenance keep their promises with a new seed', async () => {
   );
 });
 
+it('random policies keep what they promise and nothing else, with a new seed', async () => {
+  expect(await runSimulation(['--seed', FIRST_SEED, 'policies'], 'simulate-scenarios.ts')).toMatch(
+    /^(?:\S+ passed\n)+$/,
+  );
+}, 600_000);
+
 // Only clusters with an even seed have a UID.
 it.each([0, 1])(
   'a year of ordinary operation needs no confirmation, with the new seed plus %i',

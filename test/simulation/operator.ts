@@ -1,6 +1,6 @@
 /* What operators and scheduled maintenance do under a stored policy. Each records what it is promised in `World.promises`. */
 import {
-  DEFAULT_POLICY,
+  DEFAULT_MAX_KEEP_FOR_MS,
   type ProtectionPolicy,
   recordAccess,
   recordPolicy,
@@ -8,6 +8,8 @@ import {
 } from '@etcd-kloset/kloset';
 import { applyForgetPlan, pinSnapshot, planForget, prune } from '@etcd-kloset/retention';
 import { type OperatorEventOf } from './operator-events.ts';
+import { drawPolicy } from './random-policy.ts';
+import { Random } from './runtime/random.ts';
 import { scheduler } from './runtime/scheduler.ts';
 import { type SimulatedStore, type World } from './world.ts';
 
@@ -21,25 +23,24 @@ export async function setPolicy(
     sinceMs: scheduler.now,
     rules: policy.retention!,
     windowMs: policy.recoveryWindowMs,
+    maxKeepForMs: policy.maxKeepForMs ?? DEFAULT_MAX_KEEP_FOR_MS,
   });
 }
 
-export function toPolicy({
-  last,
-  daily,
-  windowSeconds,
-  intervalSeconds,
-}: OperatorEventOf<'policy set'>): ProtectionPolicy {
+/** The event also seeds the other settings, so that the recorded seeds keep their events. */
+export function toPolicy(event: OperatorEventOf<'policy set'>): ProtectionPolicy {
+  const { last, daily, windowSeconds, intervalSeconds } = event;
+  const drawn = drawPolicy(new Random(JSON.stringify(event)));
   return {
-    ...DEFAULT_POLICY,
-    retention: { last, daily },
+    ...drawn,
+    retention: { ...drawn.retention, last, daily },
     recoveryWindowMs: windowSeconds * 1000,
     snapshotIntervalMs: intervalSeconds * 1000,
   };
 }
 
 export function noteRequestedBackup({ promises }: World, { id, time, keepForMs }: SnapshotSummary): void {
-  promises.requestedUntilMs.set(id, Date.parse(time) + keepForMs!);
+  promises.requests.set(id, { timeMs: Date.parse(time), keepForMs: keepForMs! });
 }
 
 export async function pin({ stores, promises }: World, id: string, forMs: number): Promise<void> {

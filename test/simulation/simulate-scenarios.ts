@@ -37,6 +37,7 @@ const scenarios = {
   ...(await import('./scenarios/months.ts')).MONTHS,
   ...(await import('./scenarios/year.ts')).YEAR,
   ...(await import('./scenarios/holds.ts')).HOLDS,
+  ...(await import('./scenarios/policies.ts')).POLICIES,
 };
 
 for (const prefix of positionals.length > 0 ? positionals : [fault?.caughtBy ?? '']) {
@@ -47,7 +48,7 @@ for (const prefix of positionals.length > 0 ? positionals : [fault?.caughtBy ?? 
     scheduler.reset();
     clearCachedResults();
     seedEntropy(Number(options.seed));
-    const world = new World(Number(options.seed));
+    const world = new World(Number(options.seed), !name.endsWith('/unlocked'));
     const result = await scheduler.run(new Script(world).play(scenario)).then(
       () => 'passed',
       (error: unknown) =>

@@ -1,5 +1,5 @@
 /* Checks the promises of the maintenance commands. A command is judged only if nothing else has changed the store meanwhile, except a follower. */
-import { type CheckResult, parseIdTime } from '@etcd-kloset/kloset';
+import { type CheckResult, listSnapshots, parseIdTime } from '@etcd-kloset/kloset';
 import { HostProcess } from '../model/host-process.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { type SimulatedStore, type World } from '../world.ts';
@@ -8,6 +8,13 @@ import { compareAge, findRestorableStates, idOfObject, type Piece, type StoredPi
 import { StoreFacts } from './store-facts.ts';
 
 const MAX_STORE_CLOCK_ERROR_MS = 16 * 3_600_000;
+
+/** Returns the window whose bases `forget` leaves in the list. Without a policy, that is the whole change log. */
+export function findPromisedWindowMs({ promises, hadWrongStoreClock }: World): number {
+  return (
+    (promises.policies.at(-1)?.windowMs ?? Infinity) - (hadWrongStoreClock ? MAX_STORE_CLOCK_ERROR_MS : 0)
+  );
+}
 
 /** Runs a command. @returns whether it was the only one, and no object was damaged meanwhile */
 async function runsAlone(world: World, command: () => Promise<unknown>): Promise<boolean> {
@@ -24,12 +31,17 @@ async function runsAlone(world: World, command: () => Promise<unknown>): Promise
   );
 }
 
-/** Retention keeps every state of the change log that was written within the recovery window. */
+/**
+ * Retention keeps every state of the change log that was written within the recovery window.
+ *
+ * @param listedWindowMs the part of the window whose bases must be listed. A recent policy only keeps its bases from deletion
+ */
 export async function expectWindowKept(
   world: World,
   store: SimulatedStore,
   windowMs: number,
   command: () => Promise<unknown>,
+  listedWindowMs = windowMs,
 ): Promise<void> {
   const before = new StoreFacts(world, store);
   if (!(await runsAlone(world, command)) || before.hasUncheckedDamage(/./)) return;
@@ -41,7 +53,9 @@ export async function expectWindowKept(
       states.filter((state) => state.writtenAt > windowStartMs && before.restorableStates(era).has(state)),
     );
   for (const state of new Set(statesToKeep)) {
-    if (isRestorableInAnyEra(after, state) || (await restoresFromAnySnapshot(after, state))) continue;
+    const mayUseForgotten = state.writtenAt <= scheduler.now - listedWindowMs;
+    if (isRestorableInAnyEra(after, state) || (await restoresFromAnySnapshot(after, state, mayUseForgotten)))
+      continue;
     world.report(
       'retention removes a restore point of the recovery window',
       `revision ${state.revision} in ${store.name}`,
@@ -68,6 +82,7 @@ export async function expectPromisesKept(
       ? windowMs
       : Math.min(...promises.policies.map((each) => each.windowMs), windowMs),
     async () => (wasAlone = await runsAlone(world, command)),
+    findPromisedWindowMs(world),
   );
   if (!wasAlone || before.hasUncheckedDamage(/./) || world.hadWrongStoreClock) return;
   // A replica learns a new policy or pin only with the next copy.
@@ -90,12 +105,20 @@ export async function expectPromisesKept(
   }
 }
 
-/** The inventory knows neither the chunks that a repair has rebuilt nor the older revisions in an incremental snapshot. */
+/** The inventory knows neither the chunks that a repair has rebuilt nor the older revisions in an incremental snapshot, nor an undo under a lock. */
 async function restoresFromAnySnapshot(
-  { world, store, pieces }: StoreFacts,
+  { world, store }: StoreFacts,
   state: StoredPiece['state'],
+  mayUseForgotten: boolean,
 ): Promise<boolean> {
-  for (const { id } of pieces.filter(({ kind }) => kind === 'snapshot')) {
+  const lists = await world.instantly(() =>
+    Promise.all(
+      (mayUseForgotten ? (['kept', 'forgotten'] as const) : (['kept'] as const)).map((each) =>
+        listSnapshots([store.cluster()], each),
+      ),
+    ),
+  );
+  for (const { id } of lists.flatMap(({ snapshots }) => snapshots.map(({ summary }) => summary))) {
     const answer = await restore(world, store, { snapshot: id, revision: state.revision });
     if ('states' in answer && answer.states.includes(state)) return true;
   }

@@ -1,8 +1,15 @@
 /* Histories in which only a pin, a hold or the schedule keeps a restore point. */
-import { DEFAULT_POLICY, type ProtectionPolicy } from '@etcd-kloset/kloset';
-import { pinSnapshot, reviewHistory } from '@etcd-kloset/retention';
+import {
+  checkStore,
+  confirmIncidents,
+  DEFAULT_POLICY,
+  parseIdTime,
+  type ProtectionPolicy,
+} from '@etcd-kloset/kloset';
+import { pinSnapshot, previewRetention, reviewHistory } from '@etcd-kloset/retention';
 import { backUp } from '../commands.ts';
 import { HostProcess } from '../model/host-process.ts';
+import { listVisibleIds } from '../oracle/nothing-else.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { Installation, POLICY } from './installation.ts';
 import { DAY_MS, type Scenario, type Script } from './script.ts';
@@ -55,6 +62,70 @@ export const HOLDS: Readonly<Record<string, Scenario>> = {
     await installation.maintain();
     await outlastLocks(installation);
     await script.expectRestorable('the point before a mass deletion', points);
+  },
+
+  /** A host confirms the loss of most keys. That holds the window before it, and nothing of the later weeks. */
+  async 'hold/closed'(script) {
+    const { world, primary } = script;
+    const keys = Array.from({ length: 60 }, (_, index) => `/registry/secrets/shop/${index}`);
+    world.etcd.apply({ type: 'transaction', changes: keys.map((key) => [key, 'value']) });
+    const installation = await install(script, { ...POLICY, retention: { last: 1 } });
+    const [snapshots, writes] = [[...installation.snapshots], [...installation.writes]];
+    world.etcd.apply({ type: 'transaction', changes: keys.map((key) => [key, null]) });
+    await installation.work();
+    const { incidents } = await world.instantly(() => reviewHistory(primary.cluster()));
+    const ids = incidents.map(({ id }) => id);
+    await world.instantly(() => confirmIncidents(primary.cluster(primary.keys.keeper), ids));
+    // The follower runs through one backup of each round, so that a later segment continues an expired one.
+    for (let round = 0; round < 10; round++) {
+      await installation.waitForDay(6);
+      await script.apply(
+        { type: 'compact', keep: 1 },
+        { type: 'start follower', follower: 0, intervalSeconds: 10 },
+      );
+      await script.write(2);
+      await scheduler.sleep(6 * 60_000);
+      await script.write(2);
+      await script.apply({ type: 'compact', keep: 1 });
+      await script.backUp();
+      await script.write(2);
+      await script.apply({ type: 'stop follower', follower: 0 }, { type: 'replicate' });
+      for (const store of [primary, world.stores.copy]) await installation.maintainWithoutFailure(store);
+    }
+    await installation.expectNoAlarm();
+    const heldUntilMs = installation.snapshots.at(-1)!.createdAtMs + DAY_MS;
+    for (const store of [primary, world.stores.copy]) {
+      await script.expectRestorable('a held point', [...snapshots, ...writes], store.store, store.keys);
+      const { problems } = await world.instantly(() =>
+        checkStore(store.store, { ring: store.keys.owner, readData: true }),
+      );
+      for (const { kind, message } of problems) script.expect(kind === 'key', `check fails: ${message}`);
+      const isExpired = (id: string, days: number): boolean =>
+        +parseIdTime(id) > heldUntilMs && +parseIdTime(id) < scheduler.now - days * DAY_MS;
+      const expiredIds = [
+        ...(await listVisibleIds(script, store)).filter((id) => isExpired(id, 13)),
+        ...[...store.storage.objects.keys()].filter(
+          (name) => /^followed\/\w+\/\d/.test(name) && isExpired(name.split('/')[2]!, 40),
+        ),
+      ];
+      script.expect(
+        expiredIds.length === 0,
+        `the hold keeps later objects in ${store.name}: ${expiredIds.join(', ')}`,
+      );
+    }
+    const listedIds = await listVisibleIds(script, primary);
+    const { removedIds } = await world.instantly(() =>
+      previewRetention(primary.cluster(), (simulated) => confirmIncidents(simulated, ids)),
+    );
+    await world.instantly(() => confirmIncidents(primary.cluster(), ids));
+    await installation.waitForDay();
+    await installation.maintainWithoutFailure();
+    const remainingIds = await listVisibleIds(script, primary);
+    script.expect(
+      removedIds.length === snapshots.length + 1 &&
+        removedIds.every((id) => listedIds.includes(id) && !remainingIds.includes(id)),
+      `the confirmation was to remove ${removedIds.join(', ')}, and has left ${remainingIds.join(', ')}`,
+    );
   },
 
   /** Scheduled snapshots would not have displaced the earlier ones yet, so a flood does not either. */

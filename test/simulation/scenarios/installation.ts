@@ -67,6 +67,7 @@ export class Installation {
       for (const task of Object.keys(TASKS) as (keyof typeof TASKS)[]) {
         if (task === 'snapshot' || task === 'replication' || task === 'drill' || !(await isDue(task)))
           continue;
+        if (task === 'locks' && target.storage.lock === undefined) continue;
         await this.#runTask(target, task, (failure) => {
           if (failure !== undefined) failures.push(`${task}: ${failure}`);
         });

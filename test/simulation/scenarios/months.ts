@@ -130,9 +130,9 @@ function expectExpiredDataGone(
 ): void {
   const { snapshots } = installation;
   const keptIds = [snapshots[0]!, ...installation.listKeptSnapshots()].map(({ summary }) => summary.id);
-  // Retention keeps a daily base snapshot for as long as locked segments build on it.
+  // A daily base snapshot is needed until the next one has left the window.
   const usedForMs = (name: string): number =>
-    name.startsWith('followed/') ? recoveryWindowMs : Math.max(recoveryWindowMs, LOCK_MS + 4 * DAY_MS);
+    recoveryWindowMs + (name.startsWith('followed/') ? 0 : 2 * DAY_MS);
   for (const { name, modified } of [...script.primary.storage.history.values()].flat())
     if (/^followed\/|\/snapshots\//.test(name) && !keptIds.some((id) => name.endsWith(id)))
       script.expect(

@@ -2,6 +2,7 @@
 import { type ProtectionPolicy } from '@etcd-kloset/kloset';
 import { reviewHistory } from '@etcd-kloset/retention';
 import { noteRequestedBackup, pin, setPolicy } from '../operator.ts';
+import { expectOnlyNeededKept } from '../oracle/nothing-else.ts';
 import { countObjects, findGrowth, type ObjectCounts } from '../oracle/store-size.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { Installation, POLICY } from './installation.ts';
@@ -71,7 +72,10 @@ async function runYear(script: Script): Promise<void> {
     for (const run of eventsByDay.get(day) ?? []) await run();
     if (day === DAYS - QUIET_DAYS) await changePolicy(POLICY);
     await script.apply({ type: 'replicate' });
-    for (const store of [primary, stores.copy]) await installation.maintainWithoutFailure(store);
+    for (const store of [primary, stores.copy])
+      await expectOnlyNeededKept(script, store, world.promises, () =>
+        installation.maintainWithoutFailure(store),
+      );
 
     // A stronger policy does not promise what an earlier one has let go.
     const kept = installation.listKeptSnapshots().filter((each) => !droppedSnapshots.has(each));
