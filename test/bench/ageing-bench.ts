@@ -4,6 +4,7 @@
  *   npm run bench -- ageing [--days=N] [--minutes=60] [--host-files=25] [--old-segments=60] [--real-days=1] [--details] [--json]
  *
  * `--details` prints the requests by folder, and compares the objects of a generated day with those of a real one.
+ * `--busy [--megabytes=400] [--hours=3] [--days=56]` instead compares the store of a busy cluster with the plan of `setup`.
  * With `--days`, `--save=FILE` keeps the aged bucket. `--load=FILE` then repeats `status` and the restores on it.
  */
 import { execFileSync } from 'node:child_process';
@@ -13,6 +14,7 @@ import path from 'node:path';
 import { Installation } from './ageing/installation.ts';
 import { measureRestores, measureStatus } from './ageing/measure-commands.ts';
 import { type AgeingResult, measureAge } from './ageing/measure-age.ts';
+import { measureGrowth } from './ageing/measure-growth.ts';
 import { formatMegabytes, numberOption, printMeasurement } from './report.ts';
 
 const days = numberOption('days', 0);
@@ -26,6 +28,19 @@ if (savedFile !== undefined) {
   } finally {
     rmSync(installation.folder, { recursive: true });
   }
+  process.exit();
+} else if (process.argv.includes('--busy')) {
+  const { plan, listed, storedSnapshots, bytes, dollars } = await measureGrowth(
+    { megabytes: numberOption('megabytes', 400), hours: numberOption('hours', 3), days: days || 56 },
+    log,
+  );
+  console.log(`Planned: ${plan.snapshots.toFixed(0)} snapshots, ${formatMegabytes(plan.bytes)}`);
+  console.log(
+    `Measured: ${listed.toFixed(0)} listed and ${storedSnapshots.toFixed(0)} stored snapshots, ${formatMegabytes(bytes)}`,
+  );
+  printMeasurement('deviation of the listed snapshots', Math.abs(listed / plan.snapshots - 1), 0.2);
+  printMeasurement('deviation of the size', Math.abs(bytes / plan.bytes - 1), 0.2);
+  printMeasurement('dollars a month for the maintenance of the small objects', dollars);
   process.exit();
 } else if (days === 0) {
   for (const age of [1, 33, 365])

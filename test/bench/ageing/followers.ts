@@ -55,6 +55,19 @@ export class Followers {
     }
   }
 
+  /** Adds what others have written during the last minute to the open segment. */
+  async receiveWrites(): Promise<void> {
+    const first = this.open.endPosition.revision;
+    const last = Number((await this.#etcd.status()).revision);
+    while (this.open.endPosition.revision < last) {
+      const watched = await this.#watch.next();
+      if (watched.done === true) throw new Error('The watch has ended.');
+      const atMs =
+        Date.now() - Math.round((40_000 * (last - this.open.endPosition.revision)) / (last - first));
+      if (watched.value.rows.length > 0) this.open.addRevision(watched.value, { atMs, isLate: false });
+    }
+  }
+
   async compact(): Promise<void> {
     const { revision } = this.open.endPosition;
     await this.#etcd.compact(BigInt(revision - 1), true);
@@ -74,9 +87,9 @@ export class Followers {
     this.open = segment.createNextSegment();
   }
 
-  async runMinute(): Promise<void> {
+  async runMinute(write = (): Promise<void> => this.write()): Promise<void> {
     const { meter, bucket, writer, startMs } = this.#installation;
-    await this.write();
+    await write();
     await meter.charge('follower', async () => {
       await bucket.stat(STORE_FILE);
       if (Math.floor(Date.now() / MINUTE_MS) % 10 === 0)

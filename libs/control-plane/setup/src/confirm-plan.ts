@@ -15,6 +15,7 @@ import {
 import { type Session } from './session.ts';
 import { describePlannedPolicies } from './plan-policy.ts';
 import { describeMonthlyCost } from './monthly-cost.ts';
+import { describeStoreEstimate, estimateStore } from './store-growth.ts';
 
 /**
  * @returns the plan with the operator's answers
@@ -98,6 +99,7 @@ function formatPlan(plan: Plan): string {
     ? 'its backups continue'
     : 'new in the store';
   const hours = Math.floor((plan.policies[0]?.policy.snapshotIntervalMs ?? 0) / 3_600_000);
+  const load = hosts.find(({ member }) => member?.load !== undefined)?.member?.load;
   const intervalPhrase = hosts[0]!.interval === undefined ? '' : ` every ${hosts[0]!.interval}`;
   const credentialOriginLabels = {
     kept: 'those that the hosts have',
@@ -131,6 +133,7 @@ function formatPlan(plan: Plan): string {
       ],
       ...describePlannedPolicies(plan.policies),
       ['protection', describeLock(protection)],
+      ['size', load && describeStoreEstimate(estimateStore(plan.policies[0]!.policy, load))],
       [
         'cost',
         role === 'member' && isBucketAddress(address)

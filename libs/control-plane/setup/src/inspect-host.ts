@@ -1,8 +1,8 @@
 /* Finds out what a host has: its etcd member, and an earlier installation. It runs on the host, and changes nothing. */
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { type Probe } from '@etcd-kloset/errors';
-import { connectEtcd } from '@etcd-kloset/etcd';
+import { isKlosetError, type Probe } from '@etcd-kloset/errors';
+import { connectEtcd, type EtcdClient, type Member } from '@etcd-kloset/etcd';
 import {
   existsOnHost,
   findApiServer,
@@ -26,6 +26,7 @@ import {
 } from '@etcd-kloset/recover';
 import { SetupError } from './errors.ts';
 import { findProgramPath, compareInstalledWithRunning, type ProgramState } from './installed-program.ts';
+import { type EtcdLoad } from './store-growth.ts';
 import { listUnitNames, UNIT_FOLDER } from './units.ts';
 
 /** The names of the files that the store's address refers to begin with this. */
@@ -52,6 +53,8 @@ export interface ClusterMember {
   readonly memberNames: readonly string[];
   /** The detected settings that the host's configuration lacks. */
   readonly variables: Variables;
+  /** Undefined unless the host has a member that reports its status. */
+  readonly load?: EtcdLoad | undefined;
 }
 
 /** @throws SetupError `setup.unsupported-host` */
@@ -161,15 +164,28 @@ export async function inspectMember(
       report.warn(
         `this installation does not back up the second etcd on this host, ${other}. ${SECOND_ETCD_ADVICE}`,
       );
+    const ownMember = members.find((each) => isSameMember(each, member))!;
     return {
-      name: members.find((each) => isSameMember(each, member))!.name,
+      name: ownMember.name,
       kind: member.kind,
       clusterId: client.clusterId,
       memberNames: members.map(({ name }) => name).sort(),
       variables: detectedVariables,
+      load: await readLoad(client, ownMember),
     };
   } finally {
     client.close();
+  }
+}
+
+/** The load serves only an estimate, so `setup` continues without it. */
+async function readLoad(client: EtcdClient, member: Member): Promise<EtcdLoad | undefined> {
+  try {
+    const { dbSizeInUse } = await client.status(member);
+    return { databaseBytes: dbSizeInUse, writes: await client.readWriteTotals(member) };
+  } catch (error) {
+    if (isKlosetError(error)) return undefined;
+    throw error;
   }
 }
 

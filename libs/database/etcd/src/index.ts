@@ -13,7 +13,7 @@ export { parseEndpoint } from './client/endpoint-address.ts';
 export { EndpointFilter, isValidEndpointPattern } from './client/endpoint-filter.ts';
 export { EtcdError } from './client/etcd-error.ts';
 export { readClientCertificateExpiry } from './client/tls-files.ts';
-export { type V2Data } from './client/http-get.ts';
+export { type V2Data, type WriteTotals } from './client/http-get.ts';
 export { type FoundKeys, type KeyPage, type KeyWrite, type StoredKey } from './client/key-value-types.ts';
 export { type RankedMember } from './client/rank-members.ts';
 export { type WatchedRevision } from './client/watch-member.ts';

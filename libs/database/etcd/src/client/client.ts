@@ -52,7 +52,15 @@ import {
 import { type ReceivedBytes } from './received-bytes-counter.ts';
 import { KEY_PAGE } from './wire/key-page.ts';
 import { encodeWatchRequest, WATCH_PATH } from './wire/watch-messages.ts';
-import { classifyV2Response, METRICS_PATH, parseQuotaBytes, V2_KEYS_PATH, type V2Data } from './http-get.ts';
+import {
+  classifyV2Response,
+  METRICS_PATH,
+  parseQuotaBytes,
+  parseWriteTotals,
+  V2_KEYS_PATH,
+  type V2Data,
+  type WriteTotals,
+} from './http-get.ts';
 import { type PageQuery, readKeysInBatches, readPageWithShrinkingLimit } from './size-limited-reads.ts';
 
 /** The requests over HTTP can delay a backup, so their timeout is short. */
@@ -356,6 +364,12 @@ export class EtcdClient {
   async readQuotaBytes(member: Member): Promise<number | undefined> {
     const endpoint = await this.#directory.findEndpoint(member);
     return parseQuotaBytes(await endpoint.httpGet(METRICS_PATH, HTTP_TIMEOUT_MS));
+  }
+
+  /** Returns undefined if the member's metrics do not provide the totals before the timeout. */
+  async readWriteTotals(member: Member): Promise<WriteTotals | undefined> {
+    const endpoint = await this.#directory.findEndpoint(member);
+    return parseWriteTotals(await endpoint.httpGet(METRICS_PATH, HTTP_TIMEOUT_MS));
   }
 
   /** Streams the member's database to `onBlob`. See {@link readSnapshot} for the contract. */

@@ -79,6 +79,25 @@ export function parseQuotaBytes(answer: HttpAnswer | undefined): number | undefi
   return Number.isSafeInteger(quotaBytes) && quotaBytes > 0 ? quotaBytes : undefined;
 }
 
+/** The puts that a member has applied since its start, and the size of their keys and values. */
+export interface WriteTotals {
+  readonly count: number;
+  readonly bytes: number;
+  readonly uptimeMs: number;
+}
+
+/** @returns undefined if the answer lacks one of the metrics */
+export function parseWriteTotals(answer: HttpAnswer | undefined): WriteTotals | undefined {
+  const read = (name: string): number =>
+    Number(new RegExp(`^${name} (\\S+)\n`, 'm').exec(answer?.body ?? '')?.[1]);
+  const totals = {
+    count: read('etcd_mvcc_put_total'),
+    bytes: read('etcd_debugging_mvcc_total_put_size_in_bytes'),
+    uptimeMs: Date.now() - 1000 * read('process_start_time_seconds'),
+  };
+  return Object.values(totals).every(Number.isFinite) ? totals : undefined;
+}
+
 /**
  * Whether a cluster has data in etcd's v2 store, which snapshots do not contain. `locked` means that the v2
  * store requires authentication, so its contents are unknown.

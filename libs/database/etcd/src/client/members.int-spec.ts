@@ -44,6 +44,19 @@ await describeWith(requireEtcd(), 'a cluster of three voters and a learner', () 
     for (const client of clients.splice(0)) client.close();
   });
 
+  it('counts the puts that a member has applied', async () => {
+    const client = await connect();
+    const leader = named(
+      cluster.members[(await cluster.waitForLeaderIndex())!]!.name,
+      await client.members(),
+    );
+    const before = (await client.readWriteTotals(leader))!;
+    await put('x'.repeat(1000));
+    const after = (await client.readWriteTotals(leader))!;
+    expect([after.count - before.count, after.bytes - before.bytes]).toEqual([1, '/app/name'.length + 1000]);
+    expect(after.uptimeMs).toBeGreaterThan(0);
+  });
+
   afterAll(() => cluster.stop());
 
   it('lists the same members as etcdctl', async () => {

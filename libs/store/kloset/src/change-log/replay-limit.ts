@@ -54,7 +54,7 @@ export function estimateReplayCost(
 
 /** Returns the largest result of {@link estimateReplayCost} that is acceptable for a base snapshot. */
 export function computeMaxReplayCost(
-  { buckets }: SnapshotSummary,
+  { buckets }: { readonly buckets: readonly Pick<SnapshotSummary['buckets'][number], 'rows' | 'bytes'>[] },
   minBytes = MIN_REPLAY_LIMIT_BYTES,
 ): number {
   const snapshotRestoreCostBytes = buckets.reduce(

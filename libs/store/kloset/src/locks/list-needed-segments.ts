@@ -43,12 +43,12 @@ export async function listNeededSegments(
 ): Promise<NeededName[]> {
   const { changeLog, openSinceMs } = plan.decision;
   if (changeLog.sinceMs === Infinity) return [];
-  const segments = (await listSegmentsSince(plan, Math.max(0, changeLog.sinceMs), signal)).filter(({ id }) => isChangeLogNeededAt(changeLog, +parseIdTime(id))).map(
-    (object): Segment => ({
+  const segments = (await listSegmentsSince(plan, Math.max(0, changeLog.sinceMs), signal))
+    .filter(({ id }) => isChangeLogNeededAt(changeLog, +parseIdTime(id)))
+    .map((object): Segment => ({
       ...object,
       share: +parseIdTime(object.id) >= openSinceMs ? 'whole' : 'half',
-    }),
-  );
+    }));
   const selected = await mapConcurrently(
     Map.groupBy(segments, ({ id }) => getIdHourPrefix(id)).values(),
     HOURS_AT_ONCE,

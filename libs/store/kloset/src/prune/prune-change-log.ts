@@ -86,7 +86,9 @@ export async function pruneChangeLog(
       removedCount++;
     });
   const mayLeaveGap = !dryRun && deletableObjects.length > 0 && (changeLog.gaps ?? []).length > 0;
-  await (mayLeaveGap ? withExpiryRecords(cluster, deletableObjects, now, deleteExpired, signal) : deleteExpired());
+  await (mayLeaveGap
+    ? withExpiryRecords(cluster, deletableObjects, now, deleteExpired, signal)
+    : deleteExpired());
   if (dryRun) return removedCount;
   const remainingObjects = segmentObjects.filter((each) => !isExpired(each));
   const indexObjects = allObjects.filter(({ id }) => isIndexId(id));
