@@ -138,7 +138,8 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
     options: THREE_MEMBERS,
     async prepare(site) {
       await site.backUp();
-      site.configureCluster({ schedule: { cron: '0 0 1 1 *' }, objective: '800d' });
+      const hour = (new Date().getUTCHours() + 12) % 24;
+      site.configureCluster({ schedule: { cron: `0 ${hour} * * *` }, objective: '3d' });
     },
     cause: ({ etcd }) => etcd.members.slice(1).map((member) => member.pause()),
     says: /These members do not answer: .*etcd-kloset recover --store \S+ --cluster prod/s,
