@@ -71,6 +71,8 @@ export class EtcdProbesService {
   /** @returns the time until the next test */
   async #probeAndRecord(cluster: RegisteredCluster, state: ProbeState, signal: AbortSignal): Promise<number> {
     signal.throwIfAborted();
+    // A cluster without a backup has that problem already, and `recover` could not help it.
+    if (this.readings.get(cluster).reading?.stored.newest === undefined) return PROBE_INTERVAL_MS;
     const isRegular = cluster.schedule?.paused === false || cluster.followSeconds !== undefined;
     const { obstacle, quorumLoss } = isRegular ? await this.#probe(cluster, state, signal) : NO_OUTAGE;
     const stored = this.readings.get(cluster).reading?.stored;
