@@ -46,9 +46,7 @@ beforeEach(async () => {
   };
   jest
     .spyOn(STORAGE_BACKENDS.s3, 'open')
-    .mockImplementation((url) =>
-      Promise.resolve(buckets[String(url).includes('//replica') ? 'replica' : 'source']),
-    );
+    .mockImplementation((url) => Promise.resolve(buckets[url.includes('//replica') ? 'replica' : 'source']));
   const { store, ring, bundle } = await newStore(buckets.source);
   const credential = issueMaintenanceCredential(bundle);
   owner = clusterByName(store, ring, 'prod');

@@ -12,7 +12,7 @@ import { formatPreview } from '../output/retention-preview.ts';
 import { formatSettlementSteps } from '../output/policy-text.ts';
 import { findOneCluster } from '../store/named-clusters.ts';
 import { chooseKeyRole, type KeyPurpose } from '../store/open-keys-from-options.ts';
-import { readPolicyVariables } from '../store/policy-overrides.ts';
+import { readPolicyVariables, readRetentionVariables } from '../store/policy-overrides.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -50,7 +50,11 @@ export const confirm: Action<typeof confirmOptions> = (invocation) =>
     };
     // A writer key releases nothing, and its credentials may not allow a preview.
     const preview =
-      ids.length === 0 || ring.role === 'writer' ? undefined : await previewRetention(cluster, record);
+      ids.length === 0 || ring.role === 'writer'
+        ? undefined
+        : await previewRetention(cluster, record, {
+            overrides: readRetentionVariables(environment),
+          });
     const plan = [
       list,
       `Plan for ${name}:`,

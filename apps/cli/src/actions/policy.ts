@@ -34,7 +34,7 @@ import { formatPreview } from '../output/retention-preview.ts';
 import { findClusters, findOneCluster } from '../store/named-clusters.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
-import { readPolicyVariables, toPolicyValues } from '../store/policy-overrides.ts';
+import { readPolicyVariables, toPolicyValues, readRetentionVariables } from '../store/policy-overrides.ts';
 
 export const showPolicy: Action<typeof policyShowOptions> = (invocation) =>
   withStore<ExitCode>(invocation, 'read', async (store, ring) => {
@@ -213,8 +213,11 @@ function settle(
         `Plan for ${name}:`,
         ...formatSettlementSteps(settlement),
         formatPreview(
-          await previewRetention(cluster, (simulated) =>
-            applySettlement({ ...settlement, cluster: simulated }, { signal, onWait: report.note }),
+          await previewRetention(
+            cluster,
+            (simulated) =>
+              applySettlement({ ...settlement, cluster: simulated }, { signal, onWait: report.note }),
+            { overrides: readRetentionVariables(invocation.environment) },
           ),
         ),
       ];

@@ -114,8 +114,10 @@ export function strengthenPolicy(signed: ProtectionPolicy, requested: Protection
   return Object.fromEntries(SETTING_NAMES.map((name) => [name, strengthen(name)])) as ProtectionPolicy;
 }
 
-export function formatSetting<Name extends SettingName>(policy: ProtectionPolicy, name: Name): string {
-  return SETTINGS[name].format(policy[name]);
+export function formatSetting(policy: ProtectionPolicy, name: SettingName): string {
+  const format = <Name extends SettingName>(each: Name, value: ProtectionPolicy[Name]): string =>
+    SETTINGS[each].format(value);
+  return format(name, policy[name]);
 }
 
 /** Returns the label, the text and the name of each setting. */
