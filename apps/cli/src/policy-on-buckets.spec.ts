@@ -164,6 +164,14 @@ describe('an override of the policy', () => {
     }).toEqual({ health: isHeld, replication: isHeld, locks: isHeld, prune: isHeld });
   });
 
+  it('reaches the preview of a confirmation', async () => {
+    for (const count of [1000, 1000, 0]) await backUp(withKeysInCi(count));
+    const variables = { ETCD_KLOSET_KEEP_LAST: '1' };
+    expect(JSON.parse(await run(['confirm', '--dry-run', '--json'], variables))).toMatchObject({
+      preview: { removedIds: ids.slice(0, 2) },
+    });
+  });
+
   it('is shown with its source', async () => {
     await backUp();
     await setPolicy({ retention: { last: 3 }, lock: undefined });
@@ -229,7 +237,7 @@ describe('a copy from a locked store', () => {
   });
 
   it('does not repeat the change log that the replica has pruned under a short recovery window', async () => {
-    await setPolicy({ retention: { last: 1 }, recoveryWindowMs: DAY_MS });
+    await setPolicy({ retention: { last: 30 }, recoveryWindowMs: DAY_MS });
     const noRows = { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() };
     const counts: number[] = [];
     for (let day = 0; day < 8; day++) {
