@@ -43,16 +43,15 @@ async function maintainCluster(context: UnitContext): Promise<FailedTask[]> {
   const { overrides, ...variables } = context.readMaintenanceOptions();
   const ownRules = Object.entries(parseRetentionArguments(retention)).filter(([, value]) => Boolean(value));
   const hostRules = ownRules.length === 0 ? undefined : Object.fromEntries(ownRules);
-  const isEnabled: Partial<Record<MaintenanceTask, boolean>> = {
-    locks: extendsLocks,
-    replication: context.replicate !== undefined,
-    retention: prunes,
-    prune: prunes,
-    drill: variables.drill !== undefined,
-  };
+  const disabledTasks: readonly MaintenanceTask[] = [
+    ...(extendsLocks ? [] : (['locks'] as const)),
+    ...(context.replicate ? [] : (['replication'] as const)),
+    ...(prunes ? [] : (['retention', 'prune'] as const)),
+    ...(variables.drill ? [] : (['drill'] as const)),
+  ];
   const runs = await runDueTasks({
     ...toTaskRunner(context, { ...variables, overrides: { ...overrides, hostRules } }),
-    isEnabled: (task) => isEnabled[task] ?? true,
+    isEnabled: (task) => !disabledTasks.includes(task),
     executor: {
       looksEveryMs: DAY_MS,
       role: variables.drill !== undefined ? 'owner' : prunes ? 'keeper' : 'writer',
