@@ -1,3 +1,4 @@
+import { expandHomeFolder } from './address-parameters.ts';
 import { type LockTerms, type Storage } from './storage.ts';
 import { StorageError } from './storage-error.ts';
 
@@ -61,7 +62,7 @@ export function readParameters<Name extends string>(
   repeatableName?: Name,
 ): ReadonlyMap<Name, readonly string[]> {
   const valuesByName = new Map<Name, string[]>();
-  for (const [name, value] of parseQuery(url)) {
+  for (const [name, value] of Array.from(parseQuery(url), expandHomeFolder)) {
     const knownName = names.find((each) => each === name);
     if (knownName === undefined) {
       // Print the name only if it looks like an ordinary parameter. A pasted token is a secret.

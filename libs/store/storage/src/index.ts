@@ -28,11 +28,19 @@ export {
   type ThawParameters,
   type Warmth,
 } from './storage.ts';
-export { StorageError, type StorageErrorCode, isStorageError } from './storage-error.ts';
+export { StorageError, type StorageErrorCode, isCertificateError, isStorageError } from './storage-error.ts';
 export { openStorage, openStorageWithRetry, withExplicitEndpoint } from './open-storage.ts';
 export { recogniseOtherToolAddress } from './other-tool-addresses.ts';
 export { withRetryWarnings } from './retry-warnings.ts';
 export { getHomeFolder } from './home-folder.ts';
+export {
+  type AddressParameter,
+  findParameter,
+  isFileParameter,
+  listParameters,
+  toSavedAddress,
+  withParameters,
+} from './address-parameters.ts';
 export { toPortableAddress, redactUrl, describeEndpointOverride } from './addresses.ts';
 export {
   type RetriedFailure,
@@ -41,7 +49,7 @@ export {
   withRetry,
   withSignal,
 } from './storage-wrappers.ts';
-export { isFrozenClass, getMinimumStorageDays } from './storage-class.ts';
+export { findFrozenClass, isFrozenClass, getMinimumStorageDays } from './storage-class.ts';
 export {
   chownFile,
   chownRootFilesToFolderOwner,

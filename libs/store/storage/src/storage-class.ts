@@ -1,3 +1,6 @@
+import { findParameter } from './address-parameters.ts';
+import { detectStorageKind } from './backends.ts';
+
 const MINIMUM_DAYS: Readonly<Record<string, number>> = {
   STANDARD_IA: 30,
   ONEZONE_IA: 30,
@@ -45,4 +48,13 @@ const FROZEN_CLASSES: readonly (string | undefined)[] = [
 /** Whether objects in this class must be retrieved from cold storage before they can be read. */
 export function isFrozenClass(storageClass: string | undefined): boolean {
   return FROZEN_CLASSES.includes(storageClass);
+}
+
+/** Returns the `chunk-class` of an address, if its chunks must be retrieved before they can be read. */
+export function findFrozenClass(address: string): string | undefined {
+  const given = findParameter(address, 'chunk-class');
+  // An Azure address may spell its tier in any case.
+  const chunkClass =
+    detectStorageKind(address) === 'azblob' ? given?.replace(/^archive$/i, 'Archive') : given;
+  return isFrozenClass(chunkClass) ? chunkClass : undefined;
 }

@@ -66,12 +66,18 @@ export function isStorageError(error: unknown): error is StorageError {
   return error instanceof StorageError;
 }
 
+/** Whether TLS rejected the server's certificate. Such an error has the code `storage.denied`, but no permission corrects it. */
+export function isCertificateError(error: unknown): boolean {
+  return isStorageError(error) && error.context['reason'] === 'certificate';
+}
+
 /** How to report one kind of backend failure. `problem` completes the message "Could not … in …: ". */
 export interface ErrorDescription {
   readonly code: StorageErrorCode;
   readonly problem: string;
   readonly advice: string;
   readonly retryable?: boolean;
+  readonly reason?: 'certificate';
 }
 
 /**
@@ -80,7 +86,7 @@ export interface ErrorDescription {
  * @param operation the operation, worded to follow "could not", such as `put kloset.json`
  */
 export function operationError(
-  { code, problem, advice, retryable = false }: ErrorDescription,
+  { code, problem, advice, retryable = false, reason }: ErrorDescription,
   operation: string,
   place: string,
   context: ErrorContext,
@@ -89,7 +95,7 @@ export function operationError(
   return new StorageError(code, `Could not ${operation} in ${place}: ${problem}.`, {
     advice,
     retryable,
-    context,
+    context: { ...context, ...(reason && { reason }) },
     cause,
   });
 }

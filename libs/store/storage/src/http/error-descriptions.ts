@@ -119,6 +119,7 @@ export function classifyConnectionError(error: Error, caTrustAdvice: string): Er
   if (certificateDateProblem !== undefined) {
     return {
       code: 'storage.denied',
+      reason: 'certificate',
       problem: `the server's certificate ${certificateDateProblem}`,
       advice: "Check this machine's clock, and have the certificate renewed.",
     };
@@ -126,6 +127,7 @@ export function classifyConnectionError(error: Error, caTrustAdvice: string): Er
   if (!/CERT|SELF_SIGNED|UNABLE_TO_|ALTNAME/.test(code)) return undefined;
   return {
     code: 'storage.denied',
+    reason: 'certificate',
     problem: "the server's certificate is not trusted",
     advice: `${caTrustAdvice}, and check the endpoint.`,
   };

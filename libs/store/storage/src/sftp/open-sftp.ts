@@ -32,6 +32,11 @@ export async function openSftp(
   }
 }
 
+/** Writes the user, host and port of `~/.ssh/config` into an address. @throws StorageError `storage.bad-url` */
+export async function resolveSshAlias(url: string): Promise<string> {
+  return (await parseAddressWithSshConfig(url, getLocalUserName())).url + new URL(url).search;
+}
+
 /** A setting of `~/.ssh/config` that was not applied is the likely cause of a failure, so the error names it. */
 function addSshConfigHintToError(error: unknown, caveat: string | undefined): unknown {
   if (caveat === undefined || !isStorageError(error)) return error;
