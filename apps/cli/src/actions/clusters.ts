@@ -1,4 +1,5 @@
 import { requireKnownClusterName } from '@etcd-kloset/kloset';
+import { toSavedAddress } from '@etcd-kloset/storage';
 import { type clustersAddOptions, type clustersRemoveOptions } from '../commands/clusters.ts';
 import { type Action } from '../commands/command.ts';
 import { type outputOptions } from '../options/shared-options.ts';
@@ -20,10 +21,13 @@ export const addCluster: Action<typeof clustersAddOptions> = async (invocation) 
     throw new UsageError('--ssh names no host.', 'Give --ssh HOST,HOST,…');
   const location = await withStore(invocation, 'read', async (store, ring) => {
     await requireKnownClusterName(store, ring, cluster);
-    return { store: store.storage.url, storeId: store.id };
+    return { store: toSavedAddress(options.store, store.storage.url), storeId: store.id };
   });
+  // Only `setup` knows the second store. A damaged entry is simply replaced.
+  const entries = await listRememberedClusters(environment).catch(() => []);
+  const secondStore = findRememberedCluster(entries, cluster, location.storeId)?.secondStore;
   await rememberCluster(
-    { cluster, ...location, ssh, apiServers, member, sshProgram, ...listKeyFiles(options) },
+    { cluster, ...location, secondStore, ssh, apiServers, member, sshProgram, ...listKeyFiles(options) },
     environment,
   );
   report.done({ cluster, ...location }, () => `this machine remembers ${cluster}; name it with --cluster`);

@@ -1,13 +1,18 @@
 import { openStore, requireNoFatalLifecycleRules, type Store } from '@etcd-kloset/kloset';
-import { createStoreWithCopiedKeys, type StoreLike } from '@etcd-kloset/replication';
+import { type StoreLike } from '@etcd-kloset/replication';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type initOptions } from '../commands/init.ts';
 import { type LocksDocument, formatLocks, testObjectLocks } from '../store/object-locks.ts';
 import { formatCountWithNoun } from '../output/format.ts';
 import { formatShellCommand } from '../output/shell-command.ts';
 import { formatFields } from '../output/table.ts';
-import { createStoreForOwners, prepareEmptyLocation, RETRY_TIMEOUT_MS } from '../store/create-store.ts';
-import { buildStoreOpeningOptions, addToKnownStores, formatStoreIdAdvice } from '../store/store-identity.ts';
+import {
+  createStoreForOwners,
+  createStoreWithKeysOf,
+  prepareEmptyLocation,
+  RETRY_TIMEOUT_MS,
+} from '../store/create-store.ts';
+import { buildStoreOpeningOptions, formatStoreIdAdvice } from '../store/store-identity.ts';
 import {
   type CreatedOwner,
   toOwnerDocument,
@@ -17,7 +22,6 @@ import {
 import {
   toServerCapabilitiesDocument,
   formatServerCapabilities,
-  warnIfNoConditionalWrites,
   withStorage,
 } from '../store/with-storage.ts';
 import { createRecoveredObjectWarner } from '../store/with-store.ts';
@@ -183,12 +187,11 @@ async function initWithCopiedKeys(
       onRecovered: createRecoveredObjectWarner(report),
     });
     return withStorage<ExitCode>(url, { ...storageOptions, create: true }, async (storage) => {
-      await prepareEmptyLocation(storage, report);
-      (await requireNoFatalLifecycleRules(storage, signal)).forEach(report.warn);
-      const objectLockStatus = await testObjectLocks(storage, { ...storageOptions, isNew: true });
-      const createdStore = await createStoreWithCopiedKeys(storage, sourceStore, report.warn);
-      await addToKnownStores(createdStore.store, environment);
-      warnIfNoConditionalWrites(storage, report);
+      const { createdStore, objectLockStatus } = await createStoreWithKeysOf(sourceStore, storage, {
+        environment,
+        report,
+        signal,
+      });
       // --json: with --copy-keys-from
       report.done(
         { ...toCopiedKeysDocument(createdStore, sourceStore.storage.url), locks: objectLockStatus },

@@ -1,4 +1,4 @@
-import { confirmationFlag, flagOption, valueOption } from '../options/option.ts';
+import { confirmationFlag, flagOption, listOption, type Option, valueOption } from '../options/option.ts';
 import {
   cacheOptions,
   clusterOption,
@@ -19,10 +19,41 @@ export const retentionOptions = keepPeriodOptions;
 
 const hostRoot: typeof recoverOptions.hostRoot = { ...recoverOptions.hostRoot, hidden: true };
 
+/** They describe the hosts, so this machine's variables for etcdctl do not apply. */
+export const endpointOptions = {
+  endpoints: listOption(
+    'URL,…',
+    'protect the etcd that the hosts reach at these client URLs, if no unit or static pod describes it',
+    undefined,
+    { commas: true, commandLineOnly: true },
+  ),
+  cacert: hostFileOption('CA certificate to verify the members with'),
+  cert: hostFileOption('client certificate'),
+  key: hostFileOption('private key of the client certificate'),
+  user: valueOption('NAME', 'with --endpoints: user name, for a cluster with authentication', undefined, {
+    commandLineOnly: true,
+  }),
+  passwordFile: hostFileOption("file whose first line is the user's password"),
+} as const;
+
+function hostFileOption(subject: string): Option<string | undefined> {
+  return valueOption('FILE', `with --endpoints: the hosts' ${subject}`, undefined, {
+    completes: 'file',
+    commandLineOnly: true,
+  });
+}
+
 export const setupOptions = {
   ...optionalStoreOption,
   ...clusterOption,
   ssh: { ...recoverOptions.ssh, about: 'set up these etcd hosts over ssh (default: this host)' },
+  secondStore: valueOption(
+    'STORE',
+    'copy every snapshot to this store too, which may have an archive class (default: keep that of the hosts)',
+    undefined,
+    { completes: 'folder', commandLineOnly: true },
+  ),
+  ...endpointOptions,
   heartbeat: valueOption(
     'URL',
     'ping this URL of healthchecks.io, Uptime Kuma or a similar service while the backups are healthy',
@@ -106,6 +137,14 @@ If the backups fail with the new settings, the hosts keep their earlier installa
     {
       what: 'three control-plane hosts, from your workstation',
       line: "setup --ssh cp1,cp2,cp3 --store 's3://etcd-backups/prod?region=eu-central-1' --heartbeat https://hc-ping.com/UUID",
+    },
+    {
+      what: 'on the host of an etcd under Docker Compose',
+      line: "setup --endpoints 127.0.0.1:2379 --store 's3://etcd-backups/milvus?region=eu-central-1'",
+    },
+    {
+      what: 'add a second store in cold storage',
+      line: "setup --cluster prod --second-store 's3://etcd-archive/prod?region=eu-west-1&chunk-class=GLACIER'",
     },
     { what: "replace the hosts' credentials", line: 'setup --ssh cp1,cp2,cp3 --host-credentials aws' },
     { what: 'on a new host, from cloud-init or Ansible', line: 'setup --join join.json' },

@@ -14,6 +14,7 @@ export interface RememberedCluster {
   readonly cluster: string;
   readonly store: string;
   readonly storeId: string;
+  readonly secondStore?: string | undefined;
   readonly ssh: readonly string[];
   readonly apiServers: readonly string[];
   readonly keyFile: readonly string[];
@@ -47,7 +48,7 @@ export async function listRememberedClusters(environment: Environment): Promise<
   return Promise.all(files.map((name) => readClusterFile(path.join(folder, name))));
 }
 
-/** Saves a cluster with absolute paths. An entry with the same name and store id is replaced. */
+/** Saves a cluster, whose addresses come from `toSavedAddress`, with absolute paths. An entry with the same name and store id is replaced. */
 export async function rememberCluster(entry: RememberedCluster, environment: Environment): Promise<void> {
   const file = getClusterFile(entry, environment);
   // A key from a command or a pipe has no path that would work again.
@@ -55,10 +56,6 @@ export async function rememberCluster(entry: RememberedCluster, environment: Env
     files.filter(isReusableKeyPath).map((each) => path.resolve(each));
   const saved: RememberedCluster = {
     ...entry,
-    store: entry.store.replace(
-      /([?&](?:[a-z]+-file|identity|known-hosts)=)([^&]+)/g,
-      (_, name: string, value: string) => name + encodeURIComponent(path.resolve(decodeURIComponent(value))),
-    ),
     keyFile: toPaths(entry.keyFile),
     passphraseFile: toPaths(entry.passphraseFile),
     sshProgram: entry.sshProgram && path.resolve(entry.sshProgram),

@@ -21,6 +21,16 @@ export function withRememberedAccess(address: string, remembered: string): strin
   return splitAddress(remembered).base + (query && `?${query}`);
 }
 
+/** Completes the address of a cluster's first or second store. Returns undefined if no entry has that store. */
+export function recallAddress(entries: readonly RememberedCluster[], address: string): string | undefined {
+  const remembered =
+    entries.find((entry) => isAddressOf(entry, address))?.store ??
+    entries
+      .flatMap(({ secondStore }) => secondStore ?? [])
+      .find((each) => toLocation(each) === toLocation(address));
+  return remembered && withRememberedAccess(address, remembered);
+}
+
 function toLocation(address: string): string {
   if (!isRemote(address))
     return path.resolve(

@@ -80,8 +80,7 @@ export async function surveyStore(
       inspectStorage,
     );
   } catch (error) {
-    // A folder is created together with the store, but a bucket is not.
-    if (!isKlosetError(error) || error.code !== 'storage.missing' || isBucketAddress(address)) throw error;
+    if (!isMissingFolder(error, address)) throw error;
     const newOwners = await planNewOwners(invocation, mayCreate);
     return {
       ...describeOwners(undefined, newOwners),
@@ -91,6 +90,11 @@ export async function surveyStore(
       requestedLock: undefined,
     };
   }
+}
+
+/** A folder is created together with the store, but a bucket is not. */
+export function isMissingFolder(error: unknown, address: string): boolean {
+  return isKlosetError(error) && error.code === 'storage.missing' && !isBucketAddress(address);
 }
 
 /** Runs `work` with the surveyed store, and creates it first if it is new. */
@@ -156,7 +160,10 @@ function openExpectedStore(
   );
 }
 
-async function openStoreIfAny(invocation: SetupInvocation, storage: Storage): Promise<Store | undefined> {
+export async function openStoreIfAny(
+  invocation: SetupInvocation,
+  storage: Storage,
+): Promise<Store | undefined> {
   try {
     return await openExpectedStore(invocation, storage);
   } catch (error) {

@@ -7,9 +7,11 @@ import {
   KEY_FOLDER,
   KlosetStoreError,
   type MasterBundle,
+  requireNoFatalLifecycleRules,
   type Store,
   STORE_FILE,
 } from '@etcd-kloset/kloset';
+import { createStoreWithCopiedKeys, type StoreLike } from '@etcd-kloset/replication';
 import { type Storage } from '@etcd-kloset/storage';
 import { CliError } from '../cli-error.ts';
 import { type Invocation } from '../commands/command.ts';
@@ -21,6 +23,7 @@ import {
   type NewOwner,
   buildNotPostQuantumWarning,
 } from './new-owners.ts';
+import { type LocksDocument, testObjectLocks } from './object-locks.ts';
 import { addToKnownStores } from './store-identity.ts';
 import { warnIfNoConditionalWrites } from './with-storage.ts';
 
@@ -61,6 +64,21 @@ export async function createStoreForOwners(
     }
     throw error;
   }
+}
+
+/** Tests an empty location, and creates a store there that the keys of `source` open. */
+export async function createStoreWithKeysOf(
+  source: Store,
+  storage: Storage,
+  { environment, report, signal }: Pick<Invocation<typeof initOptions>, 'environment' | 'report' | 'signal'>,
+): Promise<{ createdStore: StoreLike; objectLockStatus: LocksDocument }> {
+  await prepareEmptyLocation(storage, report);
+  (await requireNoFatalLifecycleRules(storage, signal)).forEach(report.warn);
+  const objectLockStatus = await testObjectLocks(storage, { report, signal, isNew: true });
+  const createdStore = await createStoreWithCopiedKeys(storage, source, report.warn);
+  await addToKnownStores(createdStore.store, environment);
+  warnIfNoConditionalWrites(storage, report);
+  return { createdStore, objectLockStatus };
 }
 
 /**

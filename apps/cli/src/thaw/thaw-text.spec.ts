@@ -1,5 +1,11 @@
-import { AWS_LIST, type ColdChunk, estimateThaw, type ThawPlan } from '@etcd-kloset/restore';
-import { toThawDocument, formatThawPlan, formatRetrievalTime } from './thaw-text.ts';
+import {
+  AWS_LIST,
+  type ColdChunk,
+  estimateThaw,
+  formatRetrievalTime,
+  type ThawPlan,
+} from '@etcd-kloset/restore';
+import { toThawDocument, formatThawPlan } from './thaw-text.ts';
 
 const GB = 2 ** 30;
 const chunk = (storageClass: string, state: ColdChunk['state'], size: number): ColdChunk => ({

@@ -1,9 +1,9 @@
 import {
   type Amount,
   type AskedThaw,
+  formatRetrievalTime,
   type ThawEstimate,
   type ThawPlan,
-  type UsualTime,
 } from '@etcd-kloset/restore';
 import { formatBytes, formatCount, formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatFields, formatTable } from '../output/table.ts';
@@ -179,18 +179,6 @@ function formatRetrievalTierTable(estimates: readonly ThawEstimate[]): string {
           ];
     }),
   );
-}
-
-export function formatRetrievalTime(usualTime: UsualTime | undefined): string {
-  if (usualTime === undefined) return 'unknown';
-  const { leastMs, mostMs } = usualTime;
-  const isUnderOneHour = mostMs < 3_600_000;
-  const toMinutesOrHours = (ms: number): string =>
-    formatCount(Math.round(ms / (isUnderOneHour ? 60_000 : 3_600_000)));
-  const unit = isUnderOneHour ? 'minutes' : 'hours';
-  return leastMs === 0
-    ? `within ${toMinutesOrHours(mostMs)} ${unit}`
-    : `in ${toMinutesOrHours(leastMs)} to ${toMinutesOrHours(mostMs)} ${unit}`;
 }
 
 /** Rounds up to a cent, so that the estimate is never below the list price. */

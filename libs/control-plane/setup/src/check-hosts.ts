@@ -2,7 +2,7 @@
 import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
 import { type Check, runOnAll } from '@etcd-kloset/recover';
 import { type HostRole } from './host-settings.ts';
-import { type Host } from './hosts.ts';
+import { type Host, inspectInstalledMember } from './hosts.ts';
 import { listMembersNotAmongHosts } from './plan.ts';
 import { type Session } from './session.ts';
 import { listTasks, listUnitNames, getUnitNameToEnable } from './units.ts';
@@ -16,6 +16,7 @@ export type SetupCheck = Check<
   | 'restore'
   | 'change log'
   | 'store'
+  | 'copy'
   | 'notify'
   | 'total loss'
   | 'protection'
@@ -63,8 +64,8 @@ export async function checkInstallation(session: Session, hosts: readonly Host[]
 async function checkHostsReachEtcd(session: Session, hosts: readonly Host[]): Promise<SetupCheck[]> {
   const failures: SetupCheck[] = [];
   const memberHosts = hosts.filter(({ settings }) => settings?.role === 'member');
-  const members = await runOnAll(session, memberHosts, ({ operations }) =>
-    operations.inspectMember({ selector: session.options.member }).catch((error: unknown) => {
+  const members = await runOnAll(session, memberHosts, (host) =>
+    inspectInstalledMember(session, host).catch((error: unknown) => {
       failures.push(toFailedCheck('hosts', error));
       return undefined;
     }),

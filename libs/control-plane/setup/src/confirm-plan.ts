@@ -3,15 +3,18 @@ import { askForConsent, formatFields, formatNameList, suggestCommand } from '@et
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind, isBucketAddress } from '@etcd-kloset/storage/backends';
 import { buildS3Policy, type S3Policy } from '@etcd-kloset/storage/s3-access';
-import { SetupError } from './errors.ts';
-import { findPolicyScope, formatPolicy } from './host-policy.ts';
-import { hasStoreConfigured, listMembersNotAmongHosts, type Plan, type PlannedHost } from './plan.ts';
+import { addSecondStoreToPolicy, findPolicyScope, formatPolicy } from './host-policy.ts';
+import { hasStoreConfigured } from './hosts.ts';
+import { type ClusterMember } from './inspect-host.ts';
+import { listMembersNotAmongHosts, type Plan, type PlannedHost } from './plan.ts';
 import {
+  deletionNotAgreedError,
   describeRiskWithoutObjectLock,
   describeLock,
   mayHostsPrune,
   needsConsentToDelete,
 } from './protection.ts';
+import { describeSecondStore } from './second-store.ts';
 import { type Session } from './session.ts';
 import { describePlannedPolicies } from './plan-policy.ts';
 import { describeMonthlyCost } from './monthly-cost.ts';
@@ -38,20 +41,10 @@ async function requireConsentToDelete({ options, report, ask }: Session, plan: P
   if (options.yes !== true && (await askForConsent(ask, 'Let the hosts delete backups? Type yes: ')))
     return { ...plan, protection: { ...plan.protection, isDeleteAllowed: true } };
   const hostS3Policy = buildHostS3Policy(plan);
-  throw new SetupError(
-    'setup.not-agreed',
-    "the hosts' credentials could delete backups that no lock protects",
-    {
-      advice: [
-        'No host was changed. To accept that, add --allow-delete.',
-        ...(hostS3Policy === undefined
-          ? []
-          : [
-              'Otherwise create an access key with this policy, and give its file to --host-credentials:',
-              formatPolicy(hostS3Policy),
-            ]),
-      ].join('\n'),
-    },
+  if (hostS3Policy === undefined) throw deletionNotAgreedError();
+  throw deletionNotAgreedError(
+    'Otherwise create an access key with this policy, and give its file to --host-credentials:',
+    formatPolicy(hostS3Policy),
   );
 }
 
@@ -62,9 +55,10 @@ export function buildHostS3Policy({
   bucket,
   survey,
   cluster,
+  secondStore,
 }: Plan): S3Policy | undefined {
   if (detectStorageKind(address) !== 's3') return undefined;
-  return buildS3Policy(
+  const policy = buildS3Policy(
     address,
     {
       locks: protection.lock !== undefined,
@@ -73,6 +67,7 @@ export function buildHostS3Policy({
     },
     bucket,
   );
+  return addSecondStoreToPolicy(policy, address, secondStore?.address);
 }
 
 /** The command that installs retention on another machine, if the hosts do not apply it. */
@@ -110,6 +105,7 @@ function formatPlan(plan: Plan): string {
     'Plan:',
     formatFields([
       ['store', `${toPortableAddress(address)} (${storeSurvey.keys === undefined ? 'new' : 'exists'})`],
+      ['second store', plan.secondStore && describeSecondStore(address, plan.secondStore)],
       ['cluster', role === 'retention' ? (cluster ?? 'all') : `${cluster!} (${newOrExistingClusterNote})`],
       ['owner key', newKeyFiles.length === 0 ? undefined : `${formatNameList(newKeyFiles)} (new)`],
       ...hosts.map((host): [string, string] => [host.name, describePlannedHostChanges(host, plan)]),
@@ -150,6 +146,11 @@ function formatPlan(plan: Plan): string {
   ].join('\n');
 }
 
+function describeMember({ kind, name, isApiServerOnly, variables }: ClusterMember): string {
+  if (kind === undefined) return `etcd at ${variables['ETCDCTL_ENDPOINTS']!}`;
+  return isApiServerOnly === true ? 'API server' : `${kind} member ${name}`;
+}
+
 function describePlannedHostChanges(host: PlannedHost, { address, cluster }: Plan): string {
   const { member, program, variables, settings } = host;
   const [oldStoreAddress, oldClusterName] = [
@@ -157,7 +158,7 @@ function describePlannedHostChanges(host: PlannedHost, { address, cluster }: Pla
     variables['ETCD_KLOSET_CLUSTER'],
   ];
   return [
-    member && (member.isApiServerOnly === true ? 'API server' : `${member.kind} member ${member.name}`),
+    member && describeMember(member),
     { missing: 'install the program', different: 'replace the program', current: undefined }[program.state],
     !hasStoreConfigured(host)
       ? 'install the units'

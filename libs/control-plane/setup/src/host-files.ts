@@ -1,6 +1,6 @@
 /* Turns the plan into the files of one host. It has no side effects. */
 import { isKlosetError } from '@etcd-kloset/errors';
-import { updateEnvironmentFile, CONFIG_FILES } from '@etcd-kloset/hosts';
+import { updateEnvironmentFile, CONFIG_FILES, type Variables } from '@etcd-kloset/hosts';
 import {
   type Credential,
   encodeCredential,
@@ -13,6 +13,8 @@ import { formatHostSettings, type HostSettings } from './host-settings.ts';
 import { listApiServerNames, type Plan, type PlannedHost } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
 import { type Session } from './session.ts';
+import { SECOND_STORE_VARIABLE } from './store-access.ts';
+import { toFolderPath } from './store-address.ts';
 import { formatUnits } from './units.ts';
 import { type SetupKeys } from './setup-keys.ts';
 
@@ -37,6 +39,7 @@ export function buildHostFiles(
     role,
     name: member?.name ?? host.hostname,
     ...(apiServers.length > 0 && { apiServers }),
+    ...(member !== undefined && member.kind === undefined && { isEndpointOnly: true }),
     program: program.path,
     retention,
     usesStoredPolicy: true,
@@ -49,6 +52,7 @@ export function buildHostFiles(
     ETCD_KLOSET_STORE: storeAccess.address,
     ETCD_KLOSET_STORE_ID: keys.ring.store,
     ETCD_KLOSET_CLUSTER: cluster,
+    [SECOND_STORE_VARIABLE]: storeAccess.secondAddress,
     ...(host.interval !== undefined && { ETCD_KLOSET_INTERVAL: host.interval }),
     // The policy includes these values. As variables, they would override it.
     ...Object.fromEntries(
@@ -82,17 +86,20 @@ export function buildHostFiles(
       [CONFIG_FILES.settings]: formatHostSettings(settings),
       [CONFIG_FILES.variables]: updateEnvironmentFile(host.files[CONFIG_FILES.variables] ?? '', variables),
     },
-    ...buildUnitFiles(settings, storeAccess.address, archive),
+    ...buildUnitFiles(settings, variables, archive),
   };
 }
 
 export function buildUnitFiles(
   { role, program }: HostSettings,
-  storeAddress: string,
+  variables: Partial<Variables>,
   { launcher, backupUnit }: Session['archive'],
 ): Omit<HostFiles, 'config'> {
-  const storeFolder = detectStorageKind(storeAddress) === 'local' ? storeAddress : undefined;
-  return { launcher, units: formatUnits({ backupUnit, role, program, storeFolder }) };
+  const [storeFolder, secondStoreFolder] = ['ETCD_KLOSET_STORE', SECOND_STORE_VARIABLE].map((name) => {
+    const address = variables[name];
+    return address && detectStorageKind(address) === 'local' ? toFolderPath(address) : undefined;
+  });
+  return { launcher, units: formatUnits({ backupUnit, role, program, storeFolder, secondStoreFolder }) };
 }
 
 /**

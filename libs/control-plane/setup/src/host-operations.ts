@@ -5,7 +5,13 @@ import { existsOnHost, listHostFolder, CONFIG_FOLDER, type Variables } from '@et
 import { createHostOperations, type HostContext, removeUploadedPrograms } from '@etcd-kloset/recover';
 import { LEFTOVER_NAME } from './file-changes.ts';
 import { announceRemoval } from './announce-removal.ts';
-import { inspectInstallation, inspectMember, listForeignVariables, readConfigFiles } from './inspect-host.ts';
+import {
+  inspectInstallation,
+  inspectMember,
+  listForeignVariables,
+  type MemberRequest,
+  readConfigFiles,
+} from './inspect-host.ts';
 import { removeProgram } from './installed-program.ts';
 import { type HostFiles, PendingInstallation } from './pending-installation.ts';
 import { removeTrialFolder, runInstalledProgram, runTrial, type TrialRequest } from './run-program.ts';
@@ -41,8 +47,7 @@ export function createSetupOperations(context: HostContext) {
     },
     readSystemdVersion: () => readSystemdVersion(context),
     inspectInstallation: () => inspectInstallation(context),
-    inspectMember: ({ selector, variables }: { selector: string | undefined; variables?: Variables }) =>
-      inspectMember(context, selector, variables),
+    inspectMember: (request: MemberRequest) => inspectMember(context, request),
     listForeignVariables: (variables: Variables) => listForeignVariables(context, variables),
     runTrial: (request: TrialRequest) => runTrial(context, request),
     install: (files: HostFiles) => installation.install(files),

@@ -1,14 +1,13 @@
 /* The IAM policy of the hosts' credentials, for an operator who has yet to create them. */
-import { isKlosetError, UsageError } from '@etcd-kloset/errors';
-import { DEFAULT_LOCK } from '@etcd-kloset/storage';
+import { UsageError } from '@etcd-kloset/errors';
+import { DEFAULT_LOCK, findParameter } from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { buildS3Policy, readBucketFacts, type S3Policy } from '@etcd-kloset/storage/s3-access';
 import { listClusterPrefixes } from '@etcd-kloset/kloset';
+import { isCredentialError } from './probe-permissions.ts';
 import { type Session } from './session.ts';
 import { type SetupKeys } from './setup-keys.ts';
-import { findParameter } from './store-address.ts';
-
-const CREDENTIAL_ERRORS = ['setup.no-credentials', 'storage.denied', 'storage.bad-credentials'];
+import { findSecondStoreProfile } from './store-access.ts';
 
 export async function printHostPolicy(session: Session): Promise<0> {
   const { options, report } = session;
@@ -30,7 +29,7 @@ export async function printHostPolicy(session: Session): Promise<0> {
 
 /** Adds the policy to the message of an error that other credentials would correct, and rethrows the error. */
 export async function rethrowWithPolicy(session: Session, address: string, error: unknown): Promise<never> {
-  if (detectStorageKind(address) === 's3' && isKlosetError(error) && CREDENTIAL_ERRORS.includes(error.code)) {
+  if (detectStorageKind(address) === 's3' && isCredentialError(error)) {
     // The same credentials may keep the owner key from opening the store.
     const keys = await session.openGivenKeys(address).catch(() => undefined);
     const { policy, assumptions } = await proposePolicy(session, address, keys);
@@ -46,6 +45,15 @@ export async function rethrowWithPolicy(session: Session, address: string, error
 export function formatPolicy({ Version, Statement }: S3Policy): string {
   const statements = Statement.map((statement) => `  ${JSON.stringify(statement)}`).join(',\n');
   return `{"Version":"${Version}","Statement":[\n${statements}\n]}`;
+}
+
+/** Adds what `copy` needs in a second S3 store, if the hosts reach it with the same access key. */
+export function addSecondStoreToPolicy(policy: S3Policy, firstAddress: string, secondAddress = ''): S3Policy {
+  if (detectStorageKind(secondAddress) !== 's3' || findSecondStoreProfile(firstAddress, secondAddress))
+    return policy;
+  const locks = findParameter(secondAddress, 'lock') !== undefined;
+  const { Statement } = buildS3Policy(secondAddress, { locks, deletes: false });
+  return { ...policy, Statement: [...policy.Statement, ...Statement] };
 }
 
 /** Limits a policy to one cluster. The names of the cluster's folders are known only with a key of the store. */
@@ -72,7 +80,7 @@ async function proposePolicy(
   const policy = buildS3Policy(address, { locks, deletes, scope }, bucket);
   const limitsLocks = policy.Statement.some(({ Effect }) => Effect === 'Deny');
   return {
-    policy,
+    policy: addSecondStoreToPolicy(policy, address, options.secondStore),
     assumptions: [
       scope === undefined &&
         (options.cluster ?? keys) !== undefined &&

@@ -19,6 +19,8 @@ export interface HostSettings {
   readonly name: string;
   /** The host names of the cluster's control-plane hosts that run no etcd member. */
   readonly apiServers?: readonly string[] | undefined;
+  /** Set if no unit describes etcd. The host then stands for no member, and `name` is its host name. */
+  readonly isEndpointOnly?: true;
   /** The path of the program that the units run. */
   readonly program: string;
   /** The `--keep-…` arguments of `forget`, for a cluster without a stored policy. */

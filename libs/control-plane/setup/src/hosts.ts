@@ -6,7 +6,7 @@ import { describeOperator, runOnAll, unreachableError, withSshHosts } from '@etc
 import { SetupError } from './errors.ts';
 import { createSetupOperations, type SetupOperations } from './host-operations.ts';
 import { type HostSettings, parseHostSettings } from './host-settings.ts';
-import { type Installation } from './inspect-host.ts';
+import { type ClusterMember, type Installation } from './inspect-host.ts';
 import { type Session } from './session.ts';
 
 const MIN_SYSTEMD_VERSION = 247;
@@ -84,6 +84,19 @@ export async function withHosts<Result>(
   } finally {
     await localOperations.unlock();
   }
+}
+
+/** Connects to etcd with the settings that the host has. */
+export function inspectInstalledMember(
+  { options }: Session,
+  { operations, settings }: Host,
+): Promise<ClusterMember> {
+  const endpointVariables = settings?.isEndpointOnly && {};
+  return operations.inspectMember({ selector: options.member, endpointVariables });
+}
+
+export function hasStoreConfigured({ variables }: Host): boolean {
+  return Boolean(variables['ETCD_KLOSET_STORE']);
 }
 
 /** @throws SetupError `setup.conflict` if `setup` would replace or remove the unit of another program */

@@ -45,7 +45,8 @@ export interface Installation {
 
 export interface ClusterMember {
   readonly name: string;
-  readonly kind: HostMember['kind'];
+  /** Undefined for an etcd that only its endpoints describe. `name` is then the host name, and `memberNames` is empty. */
+  readonly kind: HostMember['kind'] | undefined;
   /** Set for a control-plane host whose etcd runs on other hosts. `name` is then its host name. */
   readonly isApiServerOnly?: boolean;
   readonly clusterId: string;
@@ -55,6 +56,14 @@ export interface ClusterMember {
   readonly variables: Variables;
   /** Undefined unless the host has a member that reports its status. */
   readonly load?: EtcdLoad | undefined;
+}
+
+export interface MemberRequest {
+  readonly selector: string | undefined;
+  /** They replace the variables of the host's configuration. */
+  readonly variables?: Variables;
+  /** They are added to those variables. If they are set, the host needs no member of its own. */
+  readonly endpointVariables?: Variables | undefined;
 }
 
 /** @throws SetupError `setup.unsupported-host` */
@@ -111,13 +120,11 @@ export async function readConfigFiles({ hostFileSystem }: HostContext): Promise<
 /**
  * Detects the host's member, and connects to it as the units will.
  *
- * @param variables replace those of the host's configuration
  * @throws SetupError `setup.unsupported-host`, `setup.conflict`; HostError; EtcdError
  */
 export async function inspectMember(
   context: HostContext,
-  selector: string | undefined,
-  variables?: Variables,
+  { selector, variables, endpointVariables }: MemberRequest,
 ): Promise<ClusterMember> {
   const { report, signal } = context;
   const {
@@ -128,7 +135,19 @@ export async function inspectMember(
     member: selector,
     isUndo: false,
   });
-  const configuredVariables = variables ?? (await readConfiguredVariables(context.hostFileSystem));
+  const configuredVariables = {
+    ...(variables ?? (await readConfiguredVariables(context.hostFileSystem))),
+    ...endpointVariables,
+  };
+  if (member === undefined && endpointVariables !== undefined) {
+    const client = await connectEtcd({
+      ...(await buildHostConnection(context, configuredVariables)),
+      signal,
+    });
+    const { clusterId } = client;
+    client.close();
+    return { name: hostname(), kind: undefined, clusterId, memberNames: [], variables: endpointVariables };
+  }
   const apiServer = member === undefined ? await findApiServer(context.hostFileSystem) : undefined;
   if (apiServer !== undefined) return inspectApiServer(context, apiServer, configuredVariables);
   if (member === undefined || !DISTRIBUTIONS[member.kind].supportsSetup) {
@@ -136,7 +155,8 @@ export async function inspectMember(
       'setup.unsupported-host',
       'no etcd of kubeadm, k3s, RKE2 or a systemd unit was found',
       {
-        advice: 'Name the hosts that run etcd with --ssh. OpenShift and Talos have their own guides.',
+        advice:
+          'Name the hosts that run etcd with --ssh. For any other etcd, such as one in a container, give --endpoints. OpenShift and Talos have their own guides.',
       },
     );
   }
@@ -170,7 +190,7 @@ export async function inspectMember(
       kind: member.kind,
       clusterId: client.clusterId,
       memberNames: members.map(({ name }) => name).sort(),
-      variables: detectedVariables,
+      variables: { ...endpointVariables, ...detectedVariables },
       load: await readLoad(client, ownMember),
     };
   } finally {

@@ -8,7 +8,7 @@ import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import * as z from 'zod';
 import { SetupError } from './errors.ts';
 import { parseHostSettings } from './host-settings.ts';
-import { type Host } from './hosts.ts';
+import { type Host, inspectInstalledMember } from './hosts.ts';
 import { isManagedFileName } from './inspect-host.ts';
 import { type Session } from './session.ts';
 import { runTestTask } from './trial.ts';
@@ -35,12 +35,13 @@ function isCompleteConfiguration(files: Record<string, string>): boolean {
 
 /** In the middle of a replacement, some of the hosts have an installation, but no etcd any more. */
 async function findWorkingHost(
-  { options, report, signal }: Session,
+  session: Session,
   hosts: readonly Host[],
 ): Promise<{ host: Host; clusterId: string }> {
+  const { report, signal } = session;
   for (const host of hosts.filter(({ settings }) => settings?.role === 'member'))
     try {
-      const { clusterId } = await host.operations.inspectMember({ selector: options.member });
+      const { clusterId } = await inspectInstalledMember(session, host);
       return { host, clusterId };
     } catch (error) {
       if (!isKlosetError(error) || signal.aborted) throw error;

@@ -7,12 +7,11 @@ import { checkUnits, type SetupCheck, toFailedCheck } from './check-hosts.ts';
 import { SetupError } from './errors.ts';
 import { buildUnitFiles } from './host-files.ts';
 import { formatHostSettings, type HostSettings, parseHostSettings } from './host-settings.ts';
-import { type Host, requireNoForeignUnits, requireSupportedSystemd } from './hosts.ts';
-import { type ClusterMember } from './inspect-host.ts';
+import { hasStoreConfigured, type Host, requireNoForeignUnits, requireSupportedSystemd } from './hosts.ts';
+import { type ClusterMember, type MemberRequest } from './inspect-host.ts';
 import { RUN_AGAIN } from './install.ts';
 import { type JoinFile } from './join-file.ts';
 import { type HostFiles } from './pending-installation.ts';
-import { hasStoreConfigured } from './plan.ts';
 import { requireSelectedCluster } from './selected-cluster.ts';
 import { type Session } from './session.ts';
 import { runTestTask } from './trial.ts';
@@ -64,13 +63,17 @@ async function planAndTest(
         advice: `Use this cluster's own join file. Only if the cluster's backups have moved, run \`${toHostCommand(suggestCommand('setup', [], { remove: true }))}\` on the host first.`,
       },
     );
-  const foreignNames = await host.operations.listForeignVariables(template);
+  const shared = parseHostSettings(files[CONFIG_FILES.settings])!;
+  const isEndpointOnly = shared.isEndpointOnly === true;
+  const foreignNames = isEndpointOnly ? [] : await host.operations.listForeignVariables(template);
   const sharedText = updateEnvironmentFile(
     files[CONFIG_FILES.variables]!,
     Object.fromEntries(foreignNames.map((name) => [name, host.variables[name]])),
   );
-  const member = await waitForMember(session, host, sharedText);
-  const shared = parseHostSettings(files[CONFIG_FILES.settings])!;
+  const member = await waitForMember(session, host, {
+    variables: parseEnvironmentFile(sharedText),
+    endpointVariables: isEndpointOnly ? {} : undefined,
+  });
   const settings: HostSettings = {
     ...shared,
     name: member.name,
@@ -110,16 +113,16 @@ async function planAndTest(
           "Use this cluster's own join file. After a recovery onto new hosts, run the `setup` command of the recovery sheet once.",
       },
     );
-  const unitFiles = buildUnitFiles(settings, template['ETCD_KLOSET_STORE']!, session.archive);
+  const unitFiles = buildUnitFiles(settings, template, session.archive);
   return { host, files: { config, ...unitFiles }, outage: test.outage };
 }
 
 function waitForMember(
   { options, report, signal }: Session,
   { operations }: Host,
-  environmentText: string,
+  connection: Omit<MemberRequest, 'selector'>,
 ): Promise<ClusterMember> {
-  const request = { selector: options.member, variables: parseEnvironmentFile(environmentText) };
+  const request = { selector: options.member, ...connection };
   let lastError: unknown;
   const inspect = (): Promise<ClusterMember | undefined> =>
     operations.inspectMember(request).catch((error: unknown) => {

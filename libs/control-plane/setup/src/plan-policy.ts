@@ -171,7 +171,7 @@ function mergeAll(rules: readonly (RetentionRules | undefined)[]): RetentionRule
 /** Chooses every setting except the retention rules. */
 function buildPolicy(
   session: Session,
-  { role, hosts, protection, channels }: Installation,
+  { role, hosts, protection, channels, secondStore }: Installation,
   earlier: ProtectionPolicy | undefined,
 ): ProtectionPolicy {
   const variables = Object.fromEntries(hosts.toReversed().flatMap((host) => Object.entries(host.variables)));
@@ -200,6 +200,7 @@ function buildPolicy(
     channels: channels.map(({ name }) => name),
     credentials: [
       ...(hasOwnCredentials ? [HOST_CREDENTIALS] : []),
+      ...(secondStore === undefined ? [] : ['--second-store']),
       ...Object.keys(variables).filter((name) => SECRET_VARIABLE.test(name)),
     ],
   };

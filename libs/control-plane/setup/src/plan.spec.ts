@@ -55,7 +55,13 @@ const PLAN: Plan = {
 function createSession(options: Partial<Session['options']>, ...answers: string[]): Session {
   const report = { explain: () => undefined, warn: () => undefined };
   const ask = (): Promise<string | undefined> => Promise.resolve(answers.shift());
-  return { options, environment: {}, report, ask, confirm: () => Promise.resolve() } as unknown as Session;
+  return {
+    options: { ssh: [], endpoints: [], ...options },
+    environment: {},
+    report,
+    ask,
+    confirm: () => Promise.resolve(),
+  } as unknown as Session;
 }
 
 describe('the protection of the backups', () => {
@@ -99,6 +105,24 @@ describe('the protection of the backups', () => {
 describe('the files of a host', () => {
   const bundle = createMasterBundle();
 
+  it("keep the second store, its files and its access key when the hosts' own key is replaced", async () => {
+    const hostCredentials = path.join(folder, 'hosts.env');
+    writeFileSync(hostCredentials, 'AWS_ACCESS_KEY_ID=new\nAWS_SECRET_ACCESS_KEY=secret\n', { mode: 0o600 });
+    const secondAddress =
+      's3://copy/prod?ca-file=/etc/etcd-kloset/store-second-ca-file-1&profile=second-store';
+    const section = '[second-store]\naws_access_key_id = copy\naws_secret_access_key = other\n';
+    const installed = {
+      ...HOST,
+      variables: { ETCD_KLOSET_STORE: PLAN.address, ETCD_KLOSET_TO: secondAddress },
+      files: { aws: `[default]\naws_access_key_id = old\n${section}`, 'store-second-ca-file-1': 'the CA' },
+    };
+    const aws = `[default]\naws_access_key_id = new\naws_secret_access_key = secret\n${section}`;
+    const access = { secondAddress, files: { aws, 'store-second-ca-file-1': 'the CA' } };
+    expect(
+      await planStoreAccess(createSession({ hostCredentials }), PLAN.address, [installed, HOST]),
+    ).toMatchObject([access, access]);
+  });
+
   it('keep a current key, and replace it after a rotation', () => {
     const installed = { ...HOST, files: buildHostFiles(PLAN, HOST, deriveSetupKeys(bundle), ARCHIVE).config };
     expect(buildHostFiles(PLAN, installed, deriveSetupKeys(bundle), ARCHIVE).config).toEqual(installed.files);
@@ -125,17 +149,13 @@ describe('the files of a host', () => {
   it('include the files that an SFTP address names', async () => {
     const file = path.join(folder, 'id');
     writeFileSync(file, 'the key');
-    const store = `sftp://backup@nas/etcd?identity=${file}&fingerprint=SHA256:a+b`;
+    const store = `sftp://backup@nas/etcd?identity=${path.relative('.', file)}&fingerprint=SHA256:a+b`;
     expect(await planStoreAccess(createSession({ store }), store, [HOST])).toMatchObject([
       {
         address: 'sftp://backup@nas/etcd?identity=/etc/etcd-kloset/store-identity-1&fingerprint=SHA256:a%2Bb',
         files: { 'store-identity-1': 'the key' },
       },
     ]);
-    const withAgent = 'sftp://nas/etcd';
-    await expect(planStoreAccess(createSession({ store: withAgent }), withAgent, [HOST])).rejects.toThrow(
-      /SSH agent/,
-    );
   });
 });
 
@@ -170,4 +190,51 @@ it('the store is asked for again after a typo', async () => {
         : Promise.reject(new UsageError('No store is there.')),
   };
   expect(await planSetup(session, [host])).toMatchObject({ address: '/backups' });
+});
+
+describe('the objections to a plan', () => {
+  const planFor = (options: Partial<Session['options']>, systemdVersion = 257): Promise<Plan> => {
+    const operations = {
+      readSystemdVersion: () => Promise.resolve(systemdVersion),
+      inspectMember: () => Promise.resolve({ name: 'cp1', memberNames: [] }),
+    };
+    const session: Session = {
+      ...createSession({ ssh: ['cp1'], yes: true, ...options }),
+      signal: new AbortController().signal,
+      findIgnoredSettings: () => [],
+      surveyStore: () => Promise.resolve(PLAN.survey),
+      findStoreId: () => Promise.resolve('another id'),
+    };
+    return planSetup(session, [{ ...HOST, foreignUnits: [], operations } as unknown as PlannedHost]);
+  };
+  const SFTP = 'sftp://backup@nas/etcd?password-file=/dev/null&fingerprint=SHA256:a';
+
+  it('are all named at once', async () => {
+    const options = { store: 'sftp://nas/etcd', secondStore: '/mnt/copy', heartbeat: 'hc-ping.com' };
+    await expect(planFor(options, 239)).rejects.toMatchObject({
+      code: 'setup.unsupported-host',
+      message: expect.stringMatching(
+        /^there are 5 objections[^]*systemd 239[^]*identity=FILE[^]*--second-store cannot be a folder[^]*heartbeat URL[^]*--allow-delete/,
+      ) as string,
+    });
+  });
+
+  it.each<[Partial<Session['options']>, RegExp]>([
+    [
+      { store: 'azblob://backups/prod?chunk-class=archive', ssh: [], hostCredentials: '/dev/null' },
+      /cannot have chunk-class=Archive[^]*--second-store[^]*--host-credentials is for S3/,
+    ],
+    [{ store: SFTP, secondStore: SFTP.replace('etcd', 'etcd/copy') }, /one contains the other/],
+    [{ store: SFTP, secondStore: SFTP.replace('etcd', 'etcd-copy') }, /a store with other keys/],
+    [
+      { store: SFTP, endpoints: ['127.0.0.1:2379'], user: 'root:secret' },
+      /^(?![^]*secret)[^]*--password-file/,
+    ],
+    [
+      { store: SFTP, endpoints: ['127.0.0.1:2379'], cacert: 'ca.crt', key: '/home/ann/key' },
+      /cannot read ca.crt, \/home\/ann\/key/,
+    ],
+  ])('include those to %j', async (options, message) => {
+    await expect(planFor(options)).rejects.toThrow(message);
+  });
 });

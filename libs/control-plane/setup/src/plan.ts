@@ -1,22 +1,31 @@
 /* Decides what `setup` installs. An option that is left out keeps the value that the hosts or the stored policy have. */
-import { askUntilAccepted, formatNameList, type Probe, UsageError } from '@etcd-kloset/errors';
+import { formatNameList, type Probe, UsageError } from '@etcd-kloset/errors';
 import { CONFIG_FILES } from '@etcd-kloset/hosts';
 import { runOnAll } from '@etcd-kloset/recover';
-import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
-import { detectStorageKind, REMOTE_BACKENDS } from '@etcd-kloset/storage/backends';
+import { detectStorageKind, isBucketAddress } from '@etcd-kloset/storage/backends';
 import { type BucketFacts, readBucketFacts } from '@etcd-kloset/storage/s3-access';
 import { DEFAULT_SETUP_POLICY, formatRetentionRules, type ProtectionPolicy } from '@etcd-kloset/kloset';
 import { planNotificationChannels } from './channels.ts';
+import { type ChosenStore, chooseStore, requireCommonVariableValue } from './choose-store.ts';
+import { chooseEndpointVariables, requireUsableEndpointOptions } from './endpoint-options.ts';
 import { SetupError } from './errors.ts';
 import { rethrowWithPolicy } from './host-policy.ts';
-import { type HostChannel, type HostRole } from './host-settings.ts';
+import { type HostChannel, type HostRole, type HostSettings } from './host-settings.ts';
 import { type Host, requireNoForeignUnits, requireSupportedSystemd } from './hosts.ts';
 import { type ClusterMember } from './inspect-host.ts';
+import { Objections } from './objections.ts';
 import { probeWhetherHostsCanDelete } from './probe-permissions.ts';
-import { chooseObjectLockTerms, type Protection, toEnforcementProbe } from './protection.ts';
+import {
+  chooseObjectLockTerms,
+  deletionNotAgreedError,
+  needsConsentToDelete,
+  type Protection,
+  toEnforcementProbe,
+} from './protection.ts';
+import { planSecondStore, type SecondStore } from './second-store.ts';
 import { type Session, type StoreSurvey } from './session.ts';
 import { planStoreAccess, type StoreAccess } from './store-access.ts';
-import { getLastPathComponent, findParameter, withObjectLockParameter } from './store-address.ts';
+import { getLastPathComponent, withObjectLockParameter } from './store-address.ts';
 import { hasOtherMaintainer, lacksMaintenanceKey, requireSufficientKeys } from './shared-store.ts';
 import { type PlannedPolicy, planPolicies, readEarlierPolicy } from './plan-policy.ts';
 import { chooseDefaultRetention } from './plan-retention.ts';
@@ -35,6 +44,7 @@ export interface Plan {
   /** This machine's address of the store, including any Object Lock parameter. */
   readonly address: string;
   readonly survey: StoreSurvey;
+  readonly secondStore?: SecondStore | undefined;
   /** Only an S3 store has these facts. */
   readonly bucket?: BucketFacts | undefined;
   /** Undefined if `--retention-only` applies to all clusters of the store. */
@@ -46,83 +56,128 @@ export interface Plan {
   readonly channels: readonly HostChannel[];
 }
 
+/** @throws an error that names every objection which does not depend on the correction of another */
 export async function planSetup(session: Session, hosts: readonly Host[]): Promise<Plan> {
   const { options } = session;
   const role = chooseRole(session, hosts);
-  await requireSupportedSystemd(session, hosts);
+  const objections = new Objections();
+  await objections.collect(() => requireSupportedSystemd(session, hosts));
   for (const { name, files } of hosts)
     for (const mistake of session.findIgnoredSettings(files[CONFIG_FILES.variables] ?? ''))
       session.report.warn(`${CONFIG_FILES.variables} on ${name}: ${mistake}`);
-  const members = role === 'member' ? await inspectMembers(session, hosts) : [];
-  const installedSettings = hosts.find(({ settings }) => settings !== undefined)?.settings;
+  if (role === 'member') await objections.collect(() => requireNoForeignUnits(hosts));
+  const members = role === 'member' ? await objections.collect(() => inspectMembers(session, hosts)) : [];
+  const installedSettings = findInstalledSettings(hosts);
 
-  const { sessionWithStore, givenAddress, storeSurvey } = await chooseAndSurveyStore(session, hosts);
-  const cluster = chooseClusterName(session, role, hosts, givenAddress, storeSurvey);
-  requireSufficientKeys(storeSurvey, role, cluster, hosts);
-  const earlierPolicy = await readEarlierPolicy(storeSurvey, givenAddress, cluster);
-  const objectLockTerms = chooseObjectLockTerms(
-    storeSurvey.locks,
-    storeSurvey.requestedLock,
-    earlierPolicy?.lock,
+  const chosenStore = await objections.collect(() => chooseStore(session, hosts, role, objections));
+  const secondStore = chosenStore && (await objections.collect(() => planSecondStore(chosenStore, hosts)));
+  const storePlan = chosenStore && (await planStore(chosenStore, { role, hosts, secondStore }, objections));
+  const channels = await objections.collect(() =>
+    planNotificationChannels(
+      { options, ask: objections.isEmpty ? session.ask : undefined },
+      installedSettings?.channels,
+    ),
   );
-  const addressWithLockTerms =
-    objectLockTerms !== undefined
-      ? withObjectLockParameter(givenAddress, `${objectLockTerms.mode}:${objectLockTerms.days}d`)
-      : givenAddress;
-
-  const wasDeleteAllowed =
-    storeSurvey.keys !== undefined && installedSettings?.mayDeleteFrom === storeSurvey.keys.ring.store;
-  const isDeleteAllowed = role === 'retention' || (options.allowDelete ?? wasDeleteAllowed);
-  const isLockEnforced = toEnforcementProbe(storeSurvey.locks);
-  const extendsLocks = objectLockTerms !== undefined;
-  let storeAccessPerHost: StoreAccess[];
-  let canHostsDelete: Probe;
-  try {
-    // Hosts that extend locks today must not stop doing so only because this machine cannot see the lock.
-    const acceptsUnknownLock = options.allowDelete ?? (wasDeleteAllowed && !installedSettings.extendsLocks);
-    if (!extendsLocks && !acceptsUnknownLock) requireKnownLock(isLockEnforced);
-    storeAccessPerHost = await planStoreAccess(sessionWithStore, addressWithLockTerms, hosts);
-    canHostsDelete = await probeWhetherHostsCanDelete(addressWithLockTerms, storeAccessPerHost, {
-      extendsLocks,
-      signal: session.signal,
-    });
-    requireDeletePermissionForRetention(role, canHostsDelete);
-  } catch (error) {
-    return rethrowWithPolicy(session, addressWithLockTerms, error);
+  // Without another objection, `confirmPlan` asks for this consent, and explains the risk.
+  const mayAskForConsent = session.ask !== undefined && options.yes !== true;
+  if (!objections.isEmpty && !mayAskForConsent && chosenStore !== undefined) {
+    // No lock protects a folder or an SFTP store, so the need is known even if the store could not be inspected.
+    const needsConsent = storePlan
+      ? needsConsentToDelete(storePlan.protection)
+      : !isBucketAddress(chosenStore.address) &&
+        role === 'member' &&
+        !(options.allowDelete ?? installedSettings?.mayDeleteFrom);
+    if (needsConsent) objections.add(deletionNotAgreedError());
   }
-  const channels = await planNotificationChannels(session, installedSettings?.channels);
+  objections.throwIfAny();
+
+  const { accesses, earlierPolicy, ...storeFacts } = storePlan!;
+  const { address, cluster } = storeFacts;
   const installation: Omit<Plan, 'policies' | 'retention'> = {
+    ...storeFacts,
     role,
     hosts: hosts.map((host, index) => ({
       ...host,
-      member: members[index],
-      access: storeAccessPerHost[index]!,
+      member: members![index],
+      access: accesses[index]!,
       interval:
         role === 'member' ? chooseFollowInterval(session, [host, ...hosts], earlierPolicy) : undefined,
     })),
-    address: addressWithLockTerms,
-    survey: storeSurvey,
-    bucket:
-      detectStorageKind(givenAddress) === 's3'
-        ? await readBucketFacts(givenAddress, session.signal)
-        : undefined,
-    cluster,
-    protection: {
-      lock: objectLockTerms,
-      isLockEnforced,
-      isVersioned: storeSurvey.locks?.versioned ?? { answer: 'no' },
-      canDelete: canHostsDelete,
-      isDeleteAllowed,
-      isMaintainedElsewhere:
-        lacksMaintenanceKey(storeSurvey) ||
-        (!isDeleteAllowed && hasOtherMaintainer(storeSurvey, cluster, installedSettings)),
-    },
-    channels,
+    secondStore,
+    bucket: detectStorageKind(address) === 's3' ? await readBucketFacts(address, session.signal) : undefined,
+    channels: channels!,
   };
   const policies = await planPolicies(session, installation);
   const rules =
     cluster === undefined ? chooseDefaultRetention(session, hosts) : policies[0]!.policy.retention;
   return { ...installation, policies, retention: formatRetentionRules(rules ?? { last: -1 }) };
+}
+
+function findInstalledSettings(hosts: readonly Host[]): HostSettings | undefined {
+  return hosts.find(({ settings }) => settings !== undefined)?.settings;
+}
+
+interface StorePlan extends Pick<Plan, 'address' | 'survey' | 'cluster' | 'protection'> {
+  /** The access of each host. */
+  readonly accesses: readonly StoreAccess[];
+  readonly earlierPolicy: ProtectionPolicy | undefined;
+}
+
+/** @returns undefined after an objection that leaves the hosts' permissions unknown */
+async function planStore(
+  { session: givenSession, address: givenAddress, survey }: ChosenStore,
+  { role, hosts, secondStore }: Pick<Plan, 'role' | 'secondStore'> & { readonly hosts: readonly Host[] },
+  objections: Objections,
+): Promise<StorePlan | undefined> {
+  if (survey === undefined) return undefined;
+  // A second store that has met an objection is left out, so that the first one is still examined.
+  const options = { ...givenSession.options, ...(secondStore === undefined && { secondStore }) };
+  const session = { ...givenSession, options };
+  const installedSettings = findInstalledSettings(hosts);
+  const cluster = await objections.collect(() => {
+    const name = chooseClusterName(session, role, hosts, givenAddress, survey);
+    requireSufficientKeys(survey, role, name, hosts);
+    return name;
+  });
+  const earlierPolicy = await readEarlierPolicy(survey, givenAddress, cluster);
+  const lock = chooseObjectLockTerms(survey.locks, survey.requestedLock, earlierPolicy?.lock);
+  const address = lock ? withObjectLockParameter(givenAddress, `${lock.mode}:${lock.days}d`) : givenAddress;
+  const collectWithPolicy = <Result>(step: () => Result | Promise<Result>): Promise<Result | undefined> =>
+    objections.collect(async () => {
+      try {
+        return await step();
+      } catch (error) {
+        return rethrowWithPolicy(session, address, error);
+      }
+    });
+
+  const wasDeleteAllowed =
+    survey.keys !== undefined && installedSettings?.mayDeleteFrom === survey.keys.ring.store;
+  const isDeleteAllowed = role === 'retention' || (options.allowDelete ?? wasDeleteAllowed);
+  const isLockEnforced = toEnforcementProbe(survey.locks);
+  const extendsLocks = lock !== undefined;
+  // Hosts that extend locks today must not stop doing so only because this machine cannot see the lock.
+  const acceptsUnknownLock = options.allowDelete ?? (wasDeleteAllowed && !installedSettings.extendsLocks);
+  if (!extendsLocks && !acceptsUnknownLock) await collectWithPolicy(() => requireKnownLock(isLockEnforced));
+  return collectWithPolicy(async () => {
+    const accesses = await planStoreAccess(session, address, hosts);
+    const canDelete = await probeWhetherHostsCanDelete(address, accesses, {
+      extendsLocks,
+      signal: session.signal,
+    });
+    requireDeletePermissionForRetention(role, canDelete);
+    const protection: Protection = {
+      lock,
+      isLockEnforced,
+      isVersioned: survey.locks?.versioned ?? { answer: 'no' },
+      canDelete,
+      isDeleteAllowed,
+      isMaintainedElsewhere:
+        lacksMaintenanceKey(survey) ||
+        (!isDeleteAllowed && hasOtherMaintainer(survey, cluster, installedSettings)),
+    };
+    return { address, survey, cluster, protection, accesses, earlierPolicy };
+  });
 }
 
 function requireKnownLock(isLockEnforced: Probe): void {
@@ -143,10 +198,6 @@ export function requireDeletePermissionForRetention(role: HostRole, canDelete: P
     advice:
       'Allow s3:DeleteObject and s3:DeleteObjectVersion, or give other credentials with --host-credentials.',
   });
-}
-
-export function hasStoreConfigured({ variables }: Host): boolean {
-  return Boolean(variables['ETCD_KLOSET_STORE']);
 }
 
 /** @param hosts the host itself first. A new host takes the interval of the others. */
@@ -183,9 +234,12 @@ function chooseRole({ options }: Session, hosts: readonly Host[]): HostRole {
 }
 
 async function inspectMembers(session: Session, hosts: readonly Host[]): Promise<ClusterMember[]> {
-  requireNoForeignUnits(hosts);
-  const members = await runOnAll(session, hosts, ({ operations }) =>
-    operations.inspectMember({ selector: session.options.member }),
+  requireUsableEndpointOptions(session);
+  const members = await runOnAll(session, hosts, (host) =>
+    host.operations.inspectMember({
+      selector: session.options.member,
+      endpointVariables: chooseEndpointVariables(session, host, hosts),
+    }),
   );
   const otherClusterHosts = hosts.filter((_, index) => members[index]!.clusterId !== members[0]!.clusterId);
   if (otherClusterHosts.length > 0) {
@@ -198,64 +252,6 @@ async function inspectMembers(session: Session, hosts: readonly Host[]): Promise
     );
   }
   return members;
-}
-
-interface ChosenStore {
-  /** The session, with an address from the prompt as its `--store`. */
-  readonly sessionWithStore: Session;
-  readonly givenAddress: string;
-  readonly storeSurvey: StoreSurvey;
-}
-
-/** Asks for the address if neither the options nor the hosts have one, until the store can be inspected. */
-async function chooseAndSurveyStore(session: Session, hosts: readonly Host[]): Promise<ChosenStore> {
-  const { options, ask } = session;
-  const survey = async (store: string | undefined): Promise<ChosenStore> => {
-    const sessionWithStore = { ...session, options: { ...options, store } };
-    const givenAddress = chooseStoreAddress(sessionWithStore, hosts);
-    const mayCreate = store !== undefined && options.retentionOnly !== true;
-    return {
-      sessionWithStore,
-      givenAddress,
-      storeSurvey: await session.surveyStore(givenAddress, { mayCreate }),
-    };
-  };
-  if (options.store !== undefined || hosts.some(hasStoreConfigured)) {
-    const address = chooseStoreAddress(session, hosts);
-    return survey(options.store).catch((error: unknown) => rethrowWithPolicy(session, address, error));
-  }
-  const chosenStore = await askUntilAccepted(
-    ask,
-    'Store, such as s3://etcd-backups/prod?region=eu-central-1: ',
-    survey,
-  );
-  if (chosenStore !== undefined) return chosenStore;
-  throw new UsageError(
-    '--store is missing.',
-    'Give --store STORE, such as s3://etcd-backups/prod?region=eu-central-1.',
-  );
-}
-
-/**
- * Keeps the `lock` parameter (Object Lock mode and period) that the hosts already use for this store, unless the given
- * address has its own.
- */
-function chooseStoreAddress({ options }: Session, hosts: readonly Host[]): string {
-  const address =
-    options.store ?? toPortableAddress(requireCommonVariableValue(hosts, 'ETCD_KLOSET_STORE', '--store')!);
-  if (detectStorageKind(address) === 'local' && options.ssh.length > 0) {
-    throw new UsageError(
-      'With --ssh, the store cannot be a folder, because this machine and every host must reach it.',
-      `Give an address with one of these schemes: ${REMOTE_BACKENDS.map(({ scheme }) => `${scheme}://`).join(', ')}.`,
-    );
-  }
-  const lockParameters = hosts
-    .flatMap(({ variables }) => variables['ETCD_KLOSET_STORE'] ?? [])
-    .filter((each) => redactUrl(each) === redactUrl(address))
-    .flatMap((each) => findParameter(each, 'lock') ?? []);
-  return findParameter(address, 'lock') === undefined && lockParameters.length > 0
-    ? withObjectLockParameter(address, lockParameters[0])
-    : address;
 }
 
 function chooseClusterName(
@@ -279,19 +275,6 @@ function chooseClusterName(
   throw new UsageError(
     `The store has backups of ${formatNameList(clusters)} already.`,
     'Give --cluster NAME, with that name to continue its backups, or with a new one.',
-  );
-}
-
-function requireCommonVariableValue(
-  hosts: readonly Host[],
-  variable: string,
-  flag: string,
-): string | undefined {
-  const distinctValues = new Set(hosts.flatMap(({ variables }) => variables[variable] || []));
-  if (distinctValues.size <= 1) return [...distinctValues][0];
-  throw new UsageError(
-    `The hosts differ in ${variable}: ${formatNameList([...distinctValues])}.`,
-    `Choose one with ${flag}.`,
   );
 }
 

@@ -1,20 +1,33 @@
 /* Finds out what the hosts' credentials allow, with small objects in a hidden folder that listings skip. */
-import { isKlosetError, type Probe } from '@etcd-kloset/errors';
+import { isKlosetError, type KlosetError, type Probe } from '@etcd-kloset/errors';
 import { CONFIG_FILES } from '@etcd-kloset/hosts';
-import { isStorageError, type OpenOptions, openStorageWithRetry, type Storage } from '@etcd-kloset/storage';
+import {
+  findParameter,
+  isCertificateError,
+  isStorageError,
+  type OpenOptions,
+  openStorageWithRetry,
+  type Storage,
+} from '@etcd-kloset/storage';
 import { detectStorageKind, isBucketAddress } from '@etcd-kloset/storage/backends';
 import { parseCredentialsFile } from '@etcd-kloset/storage/s3-access';
 import { SetupError } from './errors.ts';
 import { type StoreAccess } from './store-access.ts';
-import { findParameter, withObjectLockParameter } from './store-address.ts';
+import { withObjectLockParameter } from './store-address.ts';
 
 const RETRY_TIMEOUT_MS = 5000;
 const CONTENT = Buffer.from('probe\n');
+const CREDENTIAL_ERRORS = ['setup.no-credentials', 'storage.denied', 'storage.bad-credentials'];
 const NEEDS_HOST: Probe = { answer: 'unknown', reason: 'only the hosts can test their credentials' };
 
 interface ProbeOptions extends Pick<OpenOptions, 's3Credentials'> {
   readonly extendsLocks: boolean;
   readonly signal: AbortSignal;
+}
+
+/** Whether other credentials, or another policy for them, would correct the error. */
+export function isCredentialError(error: unknown): error is KlosetError {
+  return isKlosetError(error) && CREDENTIAL_ERRORS.includes(error.code) && !isCertificateError(error);
 }
 
 /** Runs {@link probeStorePermissions} on this machine, with those credentials of the hosts that it has. */
@@ -73,7 +86,8 @@ export async function probeWritesOutsideCluster(
       return { answer: 'yes' };
     } catch (error) {
       if (!isStorageError(error)) throw error;
-      if (error.code !== 'storage.denied') result = { answer: 'unknown', reason: error.message };
+      if (error.code !== 'storage.denied' || isCertificateError(error))
+        result = { answer: 'unknown', reason: error.message };
     } finally {
       await storage.close();
     }
@@ -124,8 +138,7 @@ export async function requireBackupPermissions(address: string, options: ProbeOp
       await storage.versions?.removed?.('', { failIfDenied: true });
     });
   } catch (error) {
-    if (!isKlosetError(error) || !['storage.denied', 'storage.bad-credentials'].includes(error.code))
-      throw error;
+    if (!isCredentialError(error)) throw error;
     throw new SetupError(
       'setup.no-credentials',
       `the hosts' credentials cannot store backups: ${error.message}`,

@@ -2,6 +2,7 @@
 import { formatCountWithNoun, type Probe } from '@etcd-kloset/errors';
 import { DEFAULT_LOCK, type LockReport, type LockTerms } from '@etcd-kloset/storage';
 import { STORAGE_BACKENDS, type StorageKind } from '@etcd-kloset/storage/backends';
+import { SetupError } from './errors.ts';
 
 export interface Protection {
   /** The terms with which new objects are locked. */
@@ -42,6 +43,16 @@ export function toEnforcementProbe(report: LockReport | undefined): Probe {
 
 export function needsConsentToDelete({ lock, canDelete, isDeleteAllowed }: Protection): boolean {
   return lock === undefined && canDelete.answer === 'yes' && !isDeleteAllowed;
+}
+
+export function deletionNotAgreedError(...furtherAdvice: string[]): SetupError {
+  return new SetupError(
+    'setup.not-agreed',
+    "the hosts' credentials could delete backups that no lock protects",
+    {
+      advice: ['No host was changed. To accept that, add --allow-delete.', ...furtherAdvice].join('\n'),
+    },
+  );
 }
 
 /** Whether the hosts get a maintenance key and apply retention. */

@@ -2,13 +2,20 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describeError } from '@etcd-kloset/errors';
 import { findReachableAddress } from '@etcd-kloset/hosts';
-import { type Cluster, findNewestSnapshot } from '@etcd-kloset/kloset';
-import { describeStore, formatRecoverySheet } from '@etcd-kloset/restore';
+import { type Cluster, findNewestSnapshot, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  describeStore,
+  formatInitialCluster,
+  formatRecoverySheet,
+  type SheetFacts,
+} from '@etcd-kloset/restore';
 import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
-import { toPortableAddress } from '@etcd-kloset/storage';
+import { toPortableAddress, toSavedAddress, withExplicitEndpoint } from '@etcd-kloset/storage';
+import { detectStorageKind } from '@etcd-kloset/storage/backends';
+import { toEndpointOptions } from './endpoint-options.ts';
 import { listApiServerNames, listMembersNotAmongHosts, type Plan } from './plan.ts';
 import { type Session } from './session.ts';
-import { withObjectLockParameter } from './store-address.ts';
+import { toFolderPath, withObjectLockParameter } from './store-address.ts';
 
 /**
  * Writes the recovery sheet into the current folder, and makes this machine remember the same facts. They name all members, including those that this run leaves out.
@@ -17,7 +24,7 @@ import { withObjectLockParameter } from './store-address.ts';
  */
 export async function writeRecoverySheet(
   { options, report, rememberCluster }: Session,
-  { hosts, cluster, survey, protection }: Plan,
+  { hosts, cluster, survey, protection, address, secondStore }: Plan,
   clusterInStore: Cluster,
 ): Promise<string> {
   const members = hosts.map(({ member }) => member!);
@@ -30,23 +37,41 @@ export async function writeRecoverySheet(
     )?.replaceAll(/[[\]]/g, '') ??
     memberName;
   const etcdMembers = members.filter(({ isApiServerOnly }) => isApiServerOnly !== true);
-  const { kind } = etcdMembers[0] ?? members[0]!;
+  const { kind, variables } = etcdMembers[0] ?? members[0]!;
   const unitDistribution = latest && (isKubernetesSnapshot(latest) ? 'kubeadm' : 'etcd');
   const { store } = clusterInStore;
   const memberNames = [...etcdMembers.map(({ name }) => name), ...listMembersNotAmongHosts(members)];
   const ssh = memberNames.map(findDestination);
   const apiServers = listApiServerNames(hosts).map(findDestination);
   const description = await describeStore(store);
-  const sheet = formatRecoverySheet(description, cluster!, {
+  const savedAddress = await withExplicitEndpoint(toSavedAddress(address, store.storage.url));
+  const secondAddress =
+    secondStore &&
+    (detectStorageKind(secondStore.address) === 'local'
+      ? toFolderPath(secondStore.address)
+      : await withExplicitEndpoint(toSavedAddress(secondStore.address)));
+  const first = {
+    ...description,
+    address: description.kind === 'local' ? description.address! : savedAddress,
+    endpoint: undefined,
+  };
+  const sheet = formatRecoverySheet(first, cluster!, {
     hosts: ssh,
     apiServers,
     distribution: kind === 'systemd' ? unitDistribution : kind,
+    restoreOptions: kind === undefined ? chooseRestoreOptions(latest) : undefined,
+    secondStore:
+      secondAddress === undefined
+        ? undefined
+        : { ...first, address: secondAddress, kind: detectStorageKind(secondAddress)! },
     isEtcdUnderSystemd: kind === 'systemd',
     keyOption: survey.keyOption,
     hostOptions: { member: options.member, sshProgram: options.sshProgram },
     setupOptions: {
       // The stored policy has the terms of the lock.
-      store: withObjectLockParameter(description.address ?? 'STORE', undefined),
+      store: withObjectLockParameter(first.address, undefined),
+      secondStore: secondAddress,
+      ...(kind === undefined && toEndpointOptions(variables)),
       allowDelete: protection.isDeleteAllowed || undefined,
       hostCredentials: options.hostCredentials && path.basename(options.hostCredentials),
     },
@@ -58,7 +83,8 @@ export async function writeRecoverySheet(
   if (options.ssh.length > 0)
     await rememberCluster({
       cluster: cluster!,
-      store: store.storage.url,
+      store: savedAddress,
+      secondStore: secondAddress,
       storeId: store.id,
       ssh,
       apiServers,
@@ -69,4 +95,14 @@ export async function writeRecoverySheet(
       ),
     );
   return file;
+}
+
+/** `restore` takes the name and the URLs of a single member from the snapshot. Several members must be named. */
+function chooseRestoreOptions(
+  latest: SnapshotSummary | undefined,
+): NonNullable<SheetFacts['restoreOptions']> {
+  const voters = latest?.etcd.members.filter(({ name, learner }) => name !== '' && !learner) ?? [];
+  if (voters.length <= 1) return {};
+  const initialCluster = formatInitialCluster(new Map(voters.map(({ name, peerUrls }) => [name, peerUrls])));
+  return { name: voters[0]!.name, initialCluster };
 }

@@ -1,7 +1,7 @@
 /* Runs etcd-kloset on this host with the host's configuration, and with none of the operator's variables. */
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { CONFIG_FILES, CONFIG_FOLDER } from '@etcd-kloset/hosts';
+import { CONFIG_FILES, CONFIG_FOLDER, readOptionalFile } from '@etcd-kloset/hosts';
 import { type HostContext, listOwnProgramFiles, type ProgramResult, runOnHost } from '@etcd-kloset/recover';
 import { type HostFiles } from './pending-installation.ts';
 
@@ -31,17 +31,11 @@ export async function runTrial(
 ): Promise<ProgramResult> {
   const folder = path.join(context.hostFileSystem.root, TRIAL_FOLDER);
   const programFiles = await listOwnProgramFiles();
-  const redirectPaths = (text: string): string =>
-    text.replace(new RegExp(`${CONFIG_FOLDER}/([\\w.-]+)`, 'g'), (file, name: string) =>
-      name in config ? path.join(folder, name) : file,
-    );
   await removeTrialFolder(context);
   await mkdir(folder, { mode: 0o700 });
   try {
     for (const [name, text] of Object.entries(config))
-      await writeFile(path.join(folder, name), name === CONFIG_FILES.variables ? redirectPaths(text) : text, {
-        mode: 0o600,
-      });
+      await writeFile(path.join(folder, name), text, { mode: 0o600 });
     const command = [programFiles.get('node')!, programFiles.get('etcd-kloset.js')!, ...words];
     if (stateFolders !== undefined) command.unshift(`STATE_DIRECTORY=${stateFolders.join(':')}`);
     return await runWithConfiguration(context, TRIAL_FOLDER, command);
@@ -54,17 +48,19 @@ export function removeTrialFolder({ hostFileSystem }: HostContext): Promise<void
   return rm(path.join(hostFileSystem.root, TRIAL_FOLDER), { recursive: true, force: true });
 }
 
-function runWithConfiguration(
+async function runWithConfiguration(
   { hostFileSystem: { root }, signal }: HostContext,
   configFolder: string,
   command: readonly string[],
 ): Promise<ProgramResult> {
+  const variablesText = await readOptionalFile(path.join(root, configFolder, CONFIG_FILES.variables));
   const assignments = [
     `PATH=${process.env['PATH'] ?? ''}`,
     `HOME=${path.join(root, 'root')}`,
     `ETCD_KLOSET_HOST_CONFIG=${path.join(root, configFolder)}`,
     // A host below another root is not this machine, so it must not use this machine's instance role.
-    ...(root === '/' ? [] : [`ETCD_KLOSET_ATTACH_ROOT=${root}`, 'AWS_EC2_METADATA_DISABLED=true']),
+    ...(root === '/' ? [] : ['AWS_EC2_METADATA_DISABLED=true']),
+    ...(root !== '/' && variablesText?.includes('ATTACH_PRESET') ? [`ETCD_KLOSET_ATTACH_ROOT=${root}`] : []),
   ];
   // The program's messages begin with the cause, so they are not shortened.
   return runOnHost('env', ['-i', ...assignments, ...command], signal, Infinity);

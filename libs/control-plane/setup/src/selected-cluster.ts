@@ -1,9 +1,8 @@
 import path from 'node:path';
 import { type Variables } from '@etcd-kloset/hosts';
-import { redactUrl } from '@etcd-kloset/storage';
+import { findParameter, redactUrl } from '@etcd-kloset/storage';
 import { SetupError } from './errors.ts';
 import { type Session } from './session.ts';
-import { findParameter } from './store-address.ts';
 
 /**
  * Refuses an installation or a join file of another cluster or store than the options name.

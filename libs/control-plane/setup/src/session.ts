@@ -11,8 +11,15 @@ import { type SetupKeys } from './setup-keys.ts';
 interface SetupOptions {
   readonly store: string | undefined;
   readonly storeId?: string | undefined;
+  readonly secondStore: string | undefined;
   readonly cluster: string | undefined;
   readonly ssh: readonly string[];
+  readonly endpoints: readonly string[];
+  readonly cacert: string | undefined;
+  readonly cert: string | undefined;
+  readonly key: string | undefined;
+  readonly user: string | undefined;
+  readonly passwordFile: string | undefined;
   readonly heartbeat: string | undefined;
   readonly notify: string | undefined;
   readonly interval: number | undefined;
@@ -76,12 +83,21 @@ export interface SetupRequest {
   readonly archive: { readonly launcher: string; readonly backupUnit: string };
   /** Inspects an address with the operator's keys. Unless `mayCreate` is set, a store must exist there. */
   readonly surveyStore: (address: string, options: { readonly mayCreate: boolean }) => Promise<StoreSurvey>;
+  /** Returns undefined if the address is a usable location without a store. */
+  readonly findStoreId: (address: string) => Promise<string | undefined>;
+  /** Runs `work` with the store at an address, and creates it with the keys of `first` if it is new. */
+  readonly withSecondStore: <Result>(
+    address: string,
+    first: Store,
+    work: (store: Store) => Promise<Result>,
+  ) => Promise<Result>;
   /** Opens the keys that the command line names, if any. Only an owner key needs access to the store for that. */
   readonly openGivenKeys: (address: string) => Promise<SetupKeys | undefined>;
   /** Saves what later commands on this machine need to find the cluster by its name. */
   readonly rememberCluster: (cluster: {
     readonly cluster: string;
     readonly store: string;
+    readonly secondStore: string | undefined;
     readonly storeId: string;
     readonly ssh: readonly string[];
     readonly apiServers: readonly string[];
@@ -91,6 +107,8 @@ export interface SetupRequest {
       readonly memberNames: readonly string[];
     };
   }) => Promise<void>;
+  /** Adds the profile and the files that this machine has saved for a store. Undefined if it remembers no such store. */
+  readonly recallAddress: (address: string) => Promise<string | undefined>;
   /** Returns the limits that `status` applies on a host with these variables. */
   readonly parseStatusPolicy: (variables: Variables) => StatusOptions;
   /** Returns the settings that `forget`, `prune` and `follow` take from these variables. */

@@ -7,18 +7,18 @@ import { checkInstallation, type SetupCheck } from './check-hosts.ts';
 import { buildHostS3Policy, confirmPlan, suggestRetentionSetupCommand } from './confirm-plan.ts';
 import { SetupError } from './errors.ts';
 import { formatPolicy, printHostPolicy } from './host-policy.ts';
-import { type Host, requireNoForeignUnits, withHosts } from './hosts.ts';
+import { hasStoreConfigured, type Host, requireNoForeignUnits, withHosts } from './hosts.ts';
 import { installOrRollBack, RUN_AGAIN } from './install.ts';
 import { type JoinFile, readJoinFile, writeJoinFile } from './join-file.ts';
 import { joinHosts } from './join.ts';
-import { hasStoreConfigured, type Plan, planSetup } from './plan.ts';
+import { type Plan, planSetup } from './plan.ts';
 import { describeRiskWithoutObjectLock, describeLock } from './protection.ts';
 import { writeRecoverySheet } from './recovery-sheet.ts';
 import { requireSelectedCluster } from './selected-cluster.ts';
 import { type Session, type SetupRequest, startSession } from './session.ts';
 import { checkTotalLoss, isMissingForTotalLoss } from './total-loss.ts';
 import { testAccessOnHosts } from './trial.ts';
-import { checkIsolation } from './check-isolation.ts';
+import { checkIsolation, mayExceedPolicy, probeIsolation } from './check-isolation.ts';
 
 type ExitCode = 0 | 1;
 
@@ -69,9 +69,11 @@ async function changeHosts(
 
 function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode> {
   const { report } = session;
-  const { role, hosts, address, survey, cluster } = confirmedPlan;
+  const { role, hosts, address, survey, cluster, secondStore } = confirmedPlan;
   report.adviseOnFailure(() => `No host was changed. ${RUN_AGAIN}`);
   return survey.withStore<ExitCode>(address, async (store, keys) => {
+    if (secondStore?.state === 'new')
+      await session.withSecondStore(secondStore.address, store, () => Promise.resolve());
     const plan = await testAccessOnHosts(session, { ...confirmedPlan, survey: { ...survey, keys } }, keys);
     const clusterInStore = role === 'member' ? clusterByName(store, keys.ring, cluster!) : undefined;
     const { checks: hostChecks, rollback } = await installOrRollBack(
@@ -98,12 +100,12 @@ function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode
       clusterInStore === undefined || hostChecks.some(hasFailed)
         ? []
         : await checkTotalLoss(clusterInStore, hosts[0]!.member!.kind, session.signal);
+    const writesOutside = isInstalled ? await probeIsolation(plan, session.signal) : undefined;
+    const needsPolicy = writesOutside !== undefined && mayExceedPolicy(plan, writesOutside);
     const checks = [
       ...hostChecks,
       ...totalLossChecks,
-      ...(isInstalled
-        ? [checkObjectLockProtection(plan), ...(await checkIsolation(plan, session.signal))]
-        : []),
+      ...(isInstalled ? [checkObjectLockProtection(plan), ...checkIsolation(plan, writesOutside)] : []),
     ];
     const hasPassed = !checks.some(hasFailed);
     report.answer(
@@ -112,6 +114,7 @@ function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode
         installed: isInstalled,
         store: toPortableAddress(store.storage.url),
         storeId: store.id,
+        secondStore: secondStore === undefined ? null : toPortableAddress(secondStore.address),
         cluster: cluster ?? null,
         hosts: hosts.map(({ name }) => name),
         lock: plan.protection.lock ?? null,
@@ -123,7 +126,7 @@ function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode
       () =>
         [
           formatChecks(checks),
-          ...(isInstalled ? listNextSteps(session, plan, recoverySheetFile) : []),
+          ...(isInstalled ? listNextSteps(session, plan, recoverySheetFile, needsPolicy) : []),
           rollback ?? formatVerdict(plan, checks),
         ].join('\n\n'),
     );
@@ -147,8 +150,14 @@ function checkObjectLockProtection({ protection, address }: Plan): SetupCheck {
   };
 }
 
-function listNextSteps({ options }: Session, plan: Plan, recoverySheetFile: string | undefined): string[] {
-  const [hostS3Policy, retentionCommand] = [buildHostS3Policy(plan), suggestRetentionSetupCommand(plan)];
+function listNextSteps(
+  { options }: Session,
+  plan: Plan,
+  recoverySheetFile: string | undefined,
+  needsPolicy: boolean,
+): string[] {
+  const hostS3Policy = needsPolicy ? buildHostS3Policy(plan) : undefined;
+  const retentionCommand = suggestRetentionSetupCommand(plan);
   const newOwnerKeyFile = plan.survey.newKeyFiles[0];
   const hasOperatorCredentials = plan.hosts.some(({ access }) => access.origin === 'this machine');
   const policyAdvice = hasOperatorCredentials

@@ -12,6 +12,7 @@ import { SetupError } from './errors.ts';
 import { type PingPacer } from './ping-pacer.ts';
 import { type Plan } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
+import { testSecondStore } from './second-store.ts';
 import { type Session } from './session.ts';
 import { listTasks, serviceName, getUnitNameToEnable } from './units.ts';
 
@@ -39,7 +40,7 @@ export async function startAndTestUnits(
   plan: Plan,
   { cluster, stopsAtFailure, commit, pace }: StartOptions,
 ): Promise<SetupCheck[]> {
-  const { hosts, role } = plan;
+  const { hosts, role, secondStore } = plan;
   const checks: SetupCheck[] = [];
   const runTestStep = async (
     name: SetupCheck['name'],
@@ -75,8 +76,13 @@ export async function startAndTestUnits(
   // The remaining steps follow the commit. Retention cannot be undone, and damage that the store already has must not
   // prevent new credentials.
   await commit();
+  const backup = isBackedUp ? await findNewestVerifiedSnapshot(cluster) : undefined;
   if (isBackedUp || role === 'retention')
     await runTestStep('store', 'checking the store', () => testMaintenance(plan));
+  if (backup !== undefined && secondStore !== undefined && secondStore.state !== 'kept')
+    await runTestStep('copy', 'checking the second store', () =>
+      testSecondStore(session, secondStore, cluster!, backup),
+    );
   if (isBackedUp)
     await runTestStep('health', 'monitoring the backups', () =>
       runMonitoringAndCheckProblems(session, plan, cluster, pace),

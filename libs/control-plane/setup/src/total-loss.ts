@@ -20,13 +20,21 @@ const ENCRYPTION_KEYS = 'the keys of the encrypted Secrets';
 /** @returns one check for each thing. A missing one is a warning, because the backups still protect etcd's data */
 export async function checkTotalLoss(
   cluster: Cluster,
-  kind: HostKind,
+  kind: HostKind | undefined,
   signal: AbortSignal,
 ): Promise<SetupCheck[]> {
   const latest = await findNewestSnapshot(cluster, () => true);
   if (latest === undefined) return [];
   const findPart = (part: HostFilePart): Promise<SnapshotSummary | undefined> =>
     findNewestSnapshot(cluster, (summary) => hasHostFilePart(summary, part));
+  if (kind === undefined)
+    return [
+      toCheck(
+        "etcd's configuration",
+        false,
+        'Keep your own copy of the files that start etcd, and of its certificates, outside the host.',
+      ),
+    ];
   const hasOwnRestore = DISTRIBUTIONS[kind].ownRestore !== undefined;
   const checks: SetupCheck[] = [];
   if (isKubernetesSnapshot(latest)) {

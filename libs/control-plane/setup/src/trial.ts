@@ -28,6 +28,17 @@ export async function testAccessOnHosts(session: Session, plan: Plan, keys: Setu
         await runTestTask(host, buildHostFiles(plan, host, keys, session.archive).config, 'test-access'),
       ) as Probe,
     );
+  if (plan.secondStore !== undefined && plan.secondStore.state !== 'kept')
+    for (const host of plan.hosts) {
+      // The second store takes the place of the first. The hosts extend no locks there.
+      const trialPlan = { ...plan, protection: { ...plan.protection, lock: undefined } };
+      const trialHost = { ...host, access: { ...host.access, address: host.access.secondAddress! } };
+      await runTestTask(
+        host,
+        buildHostFiles(trialPlan, trialHost, keys, session.archive).config,
+        'test-access',
+      );
+    }
   const protection = { ...plan.protection, canDelete: combineDeleteProbes(probes) };
   requireDeletePermissionForRetention(plan.role, protection.canDelete);
   const testedPlan = { ...plan, protection };

@@ -26,6 +26,16 @@ describe('the units of setup', () => {
     );
   });
 
+  it('let only the units that copy write to a second folder, which may be missing', () => {
+    const units = Object.entries(formatUnits({ ...OPTIONS, secondStoreFolder: '/mnt/copy' }));
+    expect(units.filter(([, text]) => text.includes('/mnt/copy'))).toEqual(
+      ['etcd-backup.service', 'etcd-kloset-maintenance.service'].map((name): unknown[] => [
+        name,
+        expect.stringMatching(/^ReadWritePaths="-\/mnt\/copy"$/m),
+      ]),
+    );
+  });
+
   it('are only those for maintenance on a retention machine', () => {
     expect(Object.keys(formatUnits({ ...OPTIONS, role: 'retention' })).sort()).toEqual(
       listUnitNames('retention').sort(),
@@ -34,7 +44,9 @@ describe('the units of setup', () => {
 
   needs({ program: 'systemd-analyze' }).it('pass systemd-analyze, also with a folder store', async () => {
     for (const storeFolder of [undefined, '/mnt/100% "etcd"']) {
-      const units = Object.entries(formatUnits({ ...OPTIONS, storeFolder }));
+      const units = Object.entries(
+        formatUnits({ ...OPTIONS, storeFolder, secondStoreFolder: '/mnt/a copy' }),
+      );
       for (const [name, text] of units) writeFileSync(path.join(folder, name), text);
       const files = units.map(([name]) => path.join(folder, name));
       expect(await run('systemd-analyze', ['verify', ...files])).toEqual({ stdout: '', stderr: '' });

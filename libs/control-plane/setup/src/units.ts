@@ -65,6 +65,7 @@ export interface UnitOptions {
   readonly program: string;
   /** Set if the store is a folder. */
   readonly storeFolder: string | undefined;
+  readonly secondStoreFolder?: string | undefined;
 }
 
 export function serviceName(task: Task): string {
@@ -107,10 +108,22 @@ export function formatUnits(options: UnitOptions): Record<string, string> {
   return textByUnitName;
 }
 
-function formatService(task: Task, { backupUnit, program, storeFolder }: UnitOptions): string {
-  const quotedStoreFolder = storeFolder && `"${storeFolder.replace(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
+function quoteFolder(folder: string): string {
+  return `"${folder.replace(/["\\]/g, '\\$&').replaceAll('%', '%%')}"`;
+}
+
+function formatService(
+  task: Task,
+  { backupUnit, program, storeFolder, secondStoreFolder }: UnitOptions,
+): string {
+  const quotedStoreFolder = storeFolder && quoteFolder(storeFolder);
   // Both monitoring services have one user and one state, so that each can resolve what the other has reported.
   const isMonitor = task === 'follow' || task === 'status';
+  const writableFolders = [
+    ...(quotedStoreFolder === undefined ? [] : [quotedStoreFolder]),
+    // With the dash, a missing second store does not keep the unit from starting.
+    ...(secondStoreFolder === undefined || isMonitor ? [] : [quoteFolder(`-${secondStoreFolder}`)]),
+  ];
   const serviceDirectives = backupUnit
     .slice(backupUnit.indexOf('# The spool'))
     .replace(/^ExecStart=.*/m, `StateDirectory=%N\nExecStart=${program} run-unit ${task}`)
@@ -134,13 +147,13 @@ function formatService(task: Task, { backupUnit, program, storeFolder }: UnitOpt
     // The status unit also takes the backups that are requested through the store.
     ...(task === 'status' ? ['TimeoutStartSec=30min'] : []),
     serviceDirectives,
-    ...(quotedStoreFolder === undefined ? [] : formatStoreFolderDirectives(quotedStoreFolder)),
+    ...(writableFolders.length === 0 ? [] : formatStoreFolderDirectives(writableFolders)),
     ...(task === 'follow' ? ['', '[Install]', 'WantedBy=multi-user.target'] : []),
     '',
   ].join('\n');
 }
 
-function formatStoreFolderDirectives(folder: string): string[] {
+function formatStoreFolderDirectives(folders: readonly string[]): string[] {
   return [
     '# A temporary user cannot own the files of a store, so root writes to that folder, and to no other.',
     'DynamicUser=no',
@@ -149,7 +162,7 @@ function formatStoreFolderDirectives(folder: string): string[] {
     'PrivateTmp=yes',
     'ProtectSystem=strict',
     'ProtectHome=read-only',
-    `ReadWritePaths=${folder}`,
+    `ReadWritePaths=${folders.join(' ')}`,
   ];
 }
 

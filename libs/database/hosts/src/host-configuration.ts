@@ -54,8 +54,14 @@ export async function readHostVariables(environment: Partial<Variables>): Promis
     if (stats !== undefined && stats.size > 0)
       defaultFilePathVariables[variableName] = path.join(folder, name);
   }
+  // A configuration of `setup` that is read in another folder, as for its test before the installation, uses its own files.
+  const redirectedText = isHostOfSetup(environment)
+    ? text.replace(new RegExp(`${CONFIG_FOLDER}/([\\w.-]+)`, 'g'), (file, name: string) =>
+        existsSync(path.join(folder, name)) ? path.resolve(folder, name) : file,
+      )
+    : text;
   return Object.fromEntries(
-    Object.entries({ ...defaultFilePathVariables, ...parseEnvironmentFile(text) }).filter(
+    Object.entries({ ...defaultFilePathVariables, ...parseEnvironmentFile(redirectedText) }).filter(
       ([name]) => !environment[name],
     ),
   );

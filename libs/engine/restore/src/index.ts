@@ -130,7 +130,9 @@ export {
 } from './stream-snapshot.ts';
 export {
   AWS_LIST,
+  describeRetrievalWait,
   estimateThaw,
+  formatRetrievalTime,
   getDefaultPriceList,
   parsePriceList,
   type PriceList,

@@ -62,8 +62,8 @@ export interface CommandArguments {
 export interface CommandOptions {
   'setup':
     & Flags<'allowDelete' | 'retentionOnly' | 'printPolicy' | 'check' | 'remove' | 'yes' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'heartbeat' | 'notify' | 'interval' | 'hostCredentials' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'writeJoinFile' | 'join' | 'member' | 'sshProgram' | 'keyCommand' | 'storeId'>
-    & Lists<'ssh' | 'keyFile' | 'passphraseFile'>;
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'secondStore' | 'cacert' | 'cert' | 'key' | 'user' | 'passwordFile' | 'heartbeat' | 'notify' | 'interval' | 'hostCredentials' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'writeJoinFile' | 'join' | 'member' | 'sshProgram' | 'keyCommand' | 'storeId'>
+    & Lists<'ssh' | 'endpoints' | 'keyFile' | 'passphraseFile'>;
   'init':
     & Flags<'classic' | 'json' | 'quiet'>
     & Values<'copyKeysFrom' | 'store' | 'retryTimeout' | 'asOf'>

@@ -181,7 +181,7 @@ export class AttachedFiles {
           advice:
             `If a control-plane host survives, leave ${host.name} out, and join it later with kubeadm. Otherwise copy /etc/kubernetes/pki from ` +
             'a backup of an old host, run `kubeadm init` and `kubeadm join` with it, and then recover those hosts. ' +
-            'If etcd ran under systemd, install it as on the old hosts first.',
+            'If etcd ran under systemd, install it as on the old hosts first. If `setup --endpoints` protected it, follow the recovery sheet.',
         },
       );
     }

@@ -185,7 +185,13 @@ export class HostRounds {
       (await hasOpenFailure(context));
     let outcome: MonitoringOutcome = { hasSucceeded: true };
     if (isMonitoringDue && options.skipsMonitoring !== true) {
-      const probe = { ...facts, memberFaults: members && listMemberFaults(this.#roster, members, nowMs) };
+      // The hosts of an etcd that only its endpoints describe stand for no member, so no member lacks an installation.
+      const memberFaults =
+        members &&
+        listMemberFaults(this.#roster, members, nowMs).filter(
+          ({ fault }) => fault === 'down' || context.settings.isEndpointOnly !== true,
+        );
+      const probe = { ...facts, memberFaults };
       outcome = await monitorCluster(context, cluster, {
         name,
         probe,

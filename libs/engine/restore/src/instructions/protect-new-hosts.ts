@@ -1,5 +1,5 @@
 import { type CommandOptions, suggestCommand } from '@etcd-kloset/errors';
-import { type StorageKind } from '@etcd-kloset/storage/backends';
+import { detectStorageKind, type StorageKind } from '@etcd-kloset/storage/backends';
 
 const ACCESS_KEY_PLACEHOLDER = 'ACCESS_KEY_FILE';
 
@@ -22,15 +22,28 @@ export function describeHowToProtectNewHosts(
       action: `If you have replaced hosts, protect the new ones. They get the access key and the channels of ${installedHost}`,
       command: suggestCommand('setup', [], options),
     };
-  const hostCredentials = kind === 's3' ? (options.hostCredentials ?? ACCESS_KEY_PLACEHOLDER) : undefined;
+  const kinds =
+    options.secondStore === undefined ? [kind] : [kind, detectStorageKind(String(options.secondStore))];
+  const hostCredentials = kinds.includes('s3')
+    ? (options.hostCredentials ?? ACCESS_KEY_PLACEHOLDER)
+    : undefined;
   const credentialsNote =
     hostCredentials !== undefined
       ? ` ${String(hostCredentials)} holds the hosts' own access key.`
       : kind === 'local'
         ? ''
         : " They get a copy of this command's credentials for the store.";
+  // `setup --ssh` accepts no folder.
+  const hasFolder = kinds.includes('local');
+  const placeNote = hasFolder
+    ? " Run this as root on each of them, with the owner key and the store's folder there."
+    : '';
   return {
-    action: `If you have replaced hosts, protect the new ones.${credentialsNote} Add your --heartbeat and --notify again`,
-    command: suggestCommand('setup', [], { ...options, hostCredentials }),
+    action: `If you have replaced hosts, protect the new ones.${placeNote}${credentialsNote} Add your --heartbeat and --notify again`,
+    command: suggestCommand('setup', [], {
+      ...options,
+      ...(hasFolder && { ssh: undefined, sshProgram: undefined }),
+      hostCredentials,
+    }),
   };
 }

@@ -58,6 +58,16 @@ describe('the recovery sheet', () => {
     }
   });
 
+  it('restores each member of an etcd that no unit describes, and tests itself with a drill', () => {
+    const sheet = format({
+      restoreOptions: { name: 'a', initialCluster: 'a=http://a:2380,b=http://b:2380' },
+    });
+    expect(sheet).toMatch(
+      /restore latest .* --name a --initial-cluster [^]*other members[^]*etcd-kloset drill/,
+    );
+    expect(sheet).not.toMatch(/etcd-kloset recover|kube/);
+  });
+
   it('mentions Kubernetes only to its users', () => {
     expect(format({ distribution: 'etcd' })).not.toMatch(/kube|k3s/i);
   });

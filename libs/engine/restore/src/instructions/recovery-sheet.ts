@@ -1,9 +1,10 @@
 import path from 'node:path';
 import { type CommandOptions, formatFields, suggestCommand } from '@etcd-kloset/errors';
 import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
-import { listStoreAccessSetupCommands, type StoreDescription } from './command-arguments.ts';
+import { type StoreDescription } from './command-arguments.ts';
 import { getDistribution, type RecoveredDistribution } from './detect-distribution.ts';
 import { describeHowToProtectNewHosts } from './protect-new-hosts.ts';
+import { describeCredentials, describeLostStoreProcedure, listSignInCommands } from './sheet-stores.ts';
 
 /** What is known about an installation. The sheet has a placeholder or a general hint for the rest. */
 export interface SheetFacts {
@@ -13,6 +14,10 @@ export interface SheetFacts {
   readonly apiServers?: readonly string[];
   readonly distribution?: RecoveredDistribution;
   readonly isEtcdUnderSystemd?: boolean;
+  /** Set for an etcd that no unit describes, and that `recover` therefore cannot stop or start. */
+  readonly restoreOptions?: Pick<CommandOptions['restore'], 'name' | 'initialCluster'> | undefined;
+  /** The store to which the hosts copy the backups. */
+  readonly secondStore?: StoreDescription | undefined;
   /** The name of the owner key's file. */
   readonly keyOption?: { readonly keyFile: string } | { readonly passphraseFile: string } | undefined;
   readonly hostOptions?: Pick<CommandOptions['recover'], 'member' | 'sshProgram'>;
@@ -20,8 +25,10 @@ export interface SheetFacts {
    * The options with which `setup` repeats the installation. Undefined unless `setup` made it. A setting of the stored
    * policy does not belong here, because an old sheet would revert later changes.
    */
-  readonly setupOptions?: Pick<CommandOptions['setup'], 'store' | 'allowDelete' | 'hostCredentials'>;
+  readonly setupOptions?: CommandOptions['setup'];
 }
+
+const RESTORED_DATA_DIR = 'etcd-restored';
 
 /** The folder can have the archives of several platforms, so the first command uses one whose program starts. */
 const INSTALL_COMMANDS = {
@@ -39,14 +46,14 @@ export function formatRecoverySheet(
   facts: SheetFacts = {},
 ): string {
   const { address = 'STORE', id, kind, ownerKeys = [] } = store;
-  const { hosts = [], apiServers = [], distribution, setupOptions } = facts;
+  const { hosts = [], apiServers = [], distribution, setupOptions, restoreOptions, secondStore } = facts;
   // The recovery can run on another workstation, where the archive is in the folder of the owner key.
   const sshProgram = facts.hostOptions?.sshProgram && path.basename(String(facts.hostOptions.sshProgram));
   const hostOptions = { member: facts.hostOptions?.member, sshProgram };
   const keyOption =
     facts.keyOption ?? (store.hasIdentity ? { keyFile: 'identity.txt' } : { passphraseFile: 'passphrase' });
   const hasIdentity = 'keyFile' in keyOption;
-  const { title, detection, ownRestore } = getDistribution(distribution ?? 'kubeadm');
+  const { detection, ownRestore } = getDistribution(distribution ?? 'kubeadm');
   const storeAccessOptions: CommandOptions['snapshots'] & CommandOptions['recover'] = {
     store: address,
     storeId: id,
@@ -72,7 +79,8 @@ export function formatRecoverySheet(
       ...storeAccessOptions,
       ...setupOptions,
     });
-  const indent = (commands: readonly string[]): string[] => commands.map((command) => `     ${command}`);
+  const lostStore = secondStore && describeLostStoreProcedure(store, secondStore);
+  const rehearses = ownRestore === undefined && restoreOptions === undefined;
   return [
     `Recovery sheet for the cluster ${cluster}`,
     'Keep this page outside the cluster, with the owner key and the file that you installed the program from. It contains no secret.',
@@ -85,7 +93,9 @@ export function formatRecoverySheet(
         'owner key',
         `${hasIdentity ? 'an age identity' : 'a passphrase'}${ownerKeyNames.length === 0 ? '' : `: ${ownerKeyNames.join(' or ')}`}`,
       ],
-      ['credentials', STORAGE_BACKENDS[kind].credentials],
+      ['credentials', describeCredentials(store)],
+      ['second store', secondStore?.address],
+      ['its credentials', secondStore && describeCredentials(secondStore)],
       ['hosts', detection && '`ssh HOST` must work, as root or as a user with passwordless sudo'],
     ]),
     '',
@@ -93,34 +103,32 @@ export function formatRecoverySheet(
     formatFields(Object.entries(INSTALL_COMMANDS)),
     '',
     `1. On your workstation, put the owner key, as ${Object.values(keyOption).join()}, ${sshProgram === undefined ? '' : `and the hosts' release archive ${sshProgram} `}into a folder. Run there:`,
-    ...indent([...listStoreAccessSetupCommands(store), suggestCommand('snapshots', [], storeAccessOptions)]),
+    ...indent([...listSignInCommands(store), suggestCommand('snapshots', [], storeAccessOptions)]),
+    ...(lostStore === undefined
+      ? []
+      : ['   - If the store is lost, first follow the paragraph after step 4.']),
     '   - If you suspect an intruder, follow "After an intrusion" in the manual (docs/after-an-intrusion.md).',
     ...(STORAGE_BACKENDS[kind].isBucket
       ? [
-          '   - To ignore what an intruder wrote, overwrote or hid, add --as-of TIME here and in step 2, and name blank hosts.',
+          `   - To ignore what an intruder wrote, overwrote or hid, add --as-of TIME here and in step 2${restoreOptions === undefined ? ', and name blank hosts' : ''}.`,
         ]
       : []),
-    ownRestore === undefined
-      ? '2. Recover the cluster. The command says what is wrong, shows its plan, and asks before it changes anything:'
-      : `2. ${title} restores etcd with its own commands. This command prints them, with the settings of your cluster:`,
-    ...indent([suggestCommand('recover', [], { ...targetOptions, ...storeAccessOptions })]),
-    ...listRecoveryHints(facts).map((hint) => `   - ${hint}`),
-    ...(ownRestore === undefined
-      ? [
-          '3. If the result is wrong, return to the data from before the recovery:',
-          ...indent([suggestCommand('recover', [], { ...targetOptions, undo: true })]),
-        ]
-      : ['3. Run the printed commands in their order.']),
+    ...(restoreOptions === undefined
+      ? formatRecoverSteps(facts, targetOptions, storeAccessOptions)
+      : formatRestoreSteps({ ...restoreOptions, ...storeAccessOptions })),
     ...(protection === undefined ? [] : [`4. ${protection.action}:`, ...indent([protection.command])]),
+    ...(lostStore === undefined
+      ? []
+      : ['', lostStore.action, ...indent(lostStore.commands), ...formatHints(lostStore.hints)]),
     '',
     'After step 1, this makes a workstation remember the cluster, so that later commands need only --cluster:',
     ...indent([
       suggestCommand('clusters add', [], { ...(detection && targetOptions), ...storeAccessOptions }),
     ]),
     '',
-    `Test this page and the owner key every 90 days. This does not touch the cluster. After step 1, run${ownRestore === undefined ? ' with a spare host' : ''}:`,
+    `Test this page and the owner key every 90 days. This does not touch the cluster. After step 1, run${rehearses ? ' with a spare host' : ''}:`,
     ...indent([
-      ownRestore === undefined
+      rehearses
         ? suggestCommand('recover', [], {
             rehearse: true,
             ssh: 'SPARE',
@@ -130,6 +138,50 @@ export function formatRecoverySheet(
         : suggestCommand('drill', [], { store: address, storeId: id, cluster, ...keyOption }),
     ]),
   ].join('\n');
+}
+
+function indent(commands: readonly string[]): string[] {
+  return commands.map((command) => `     ${command}`);
+}
+
+function formatHints(hints: readonly string[]): string[] {
+  return hints.map((hint) => `   - ${hint}`);
+}
+
+function formatRecoverSteps(
+  facts: SheetFacts,
+  targetOptions: CommandOptions['recover'],
+  storeAccessOptions: CommandOptions['recover'],
+): string[] {
+  const { title, ownRestore } = getDistribution(facts.distribution ?? 'kubeadm');
+  return [
+    ownRestore === undefined
+      ? '2. Recover the cluster. The command says what is wrong, shows its plan, and asks before it changes anything:'
+      : `2. ${title} restores etcd with its own commands. This command prints them, with the settings of your cluster:`,
+    ...indent([suggestCommand('recover', [], { ...targetOptions, ...storeAccessOptions })]),
+    ...formatHints(listRecoveryHints(facts)),
+    ...(ownRestore === undefined
+      ? [
+          '3. If the result is wrong, return to the data from before the recovery:',
+          ...indent([suggestCommand('recover', [], { ...targetOptions, undo: true })]),
+        ]
+      : ['3. Run the printed commands in their order.']),
+  ];
+}
+
+function formatRestoreSteps(options: CommandOptions['restore']): string[] {
+  return [
+    '2. Stop etcd and its clients. Restore the newest stored write into a new data directory:',
+    ...indent([
+      suggestCommand('restore', ['latest'], { time: 'now', dataDir: RESTORED_DATA_DIR, ...options }),
+    ]),
+    ...formatHints([
+      "The command needs etcdutl of your etcd's version on PATH. etcd's release archive and its image have it.",
+      'To return to an earlier state, give that time to --time.',
+      ...(options.initialCluster === undefined ? [] : ['It prints the commands for the other members.']),
+    ]),
+    `3. Move etcd's old data directory aside, and keep it. Put ${RESTORED_DATA_DIR} in its place, with the same owner. Start etcd, and then its clients.`,
+  ];
 }
 
 function listRecoveryHints({

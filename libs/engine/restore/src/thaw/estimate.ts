@@ -1,4 +1,5 @@
-import { type ThawTier, type ThawParameters } from '@etcd-kloset/storage';
+import { formatCount } from '@etcd-kloset/errors';
+import { findFrozenClass, type ThawTier, type ThawParameters } from '@etcd-kloset/storage';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
 import {
@@ -200,6 +201,24 @@ function getTypicalRetrievalTime(
   if (typicalDurationRange === undefined) return 'none';
   const { leastMs, mostMs, bytesPerHour = Infinity } = typicalDurationRange;
   return { leastMs, mostMs: Math.max(mostMs, Math.ceil(bytes / bytesPerHour) * HOUR_MS) };
+}
+
+export function formatRetrievalTime(usualTime: UsualTime | undefined): string {
+  if (usualTime === undefined) return 'unknown';
+  const { leastMs, mostMs } = usualTime;
+  const isUnderOneHour = mostMs < HOUR_MS;
+  const toMinutesOrHours = (ms: number): string =>
+    formatCount(Math.round(ms / (isUnderOneHour ? MINUTE_MS : HOUR_MS)));
+  const unit = isUnderOneHour ? 'minutes' : 'hours';
+  return leastMs === 0
+    ? `within ${toMinutesOrHours(mostMs)} ${unit}`
+    : `in ${toMinutesOrHours(leastMs)} to ${toMinutesOrHours(mostMs)} ${unit}`;
+}
+
+/** Says how long a standard retrieval from an address usually takes. Undefined if its chunks are readable at once. */
+export function describeRetrievalWait(address: string): string | undefined {
+  const usualTime = getTypicalRetrievalTime(findFrozenClass(address), 'standard');
+  return typeof usualTime === 'object' ? formatRetrievalTime(usualTime) : undefined;
 }
 
 /** Returns the duration of retrievals that run in parallel, which is that of the slowest. */
