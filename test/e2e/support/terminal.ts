@@ -15,7 +15,7 @@ const ERASE_LINE = '\u001b[2K';
  *
  * @returns the exit code, and the output of both streams without escape sequences
  */
-export async function runInTerminal(
+export function runInTerminal(
   args: readonly string[],
   env: NodeJS.ProcessEnv,
   dialogue: readonly (readonly [prompt: string, answer: string])[] = [],
@@ -24,6 +24,21 @@ export async function runInTerminal(
   const command = [process.execPath, PROGRAM, ...args]
     .map((word) => `'${word.replaceAll("'", "'\\''")}'`)
     .join(' ');
+  const remaining = [...dialogue];
+  const answer = (output: string): string | undefined => {
+    const [prompt, text] = remaining.shift() ?? [];
+    return prompt !== undefined && output.endsWith(prompt) ? text : undefined;
+  };
+  return runShellInTerminal(command, env, answer, columns);
+}
+
+/** @param answer returns what to type at the prompt with which the output ends, or undefined for the end of input */
+export async function runShellInTerminal(
+  command: string,
+  env: NodeJS.ProcessEnv,
+  answer: (output: string) => string | undefined,
+  columns = 100,
+): Promise<{ code: number | null; output: string }> {
   const child = spawn(
     'script',
     ['--quiet', '--return', '--command', `stty cols ${columns} rows 50; ${command}`, '/dev/null'],
@@ -32,7 +47,6 @@ export async function runInTerminal(
       stdio: ['pipe', 'pipe', 'inherit'],
     },
   );
-  const remaining = [...dialogue];
   let raw = '';
   let answeredUpTo = 0;
   const readOutput = (): string =>
@@ -43,10 +57,10 @@ export async function runInTerminal(
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     raw += text;
     const output = readOutput();
-    if (output.length === answeredUpTo || !/(yes:|\]:?) $/.test(output)) return;
+    if (output.length === answeredUpTo || !/(yes:|none\):|\]:?) $/.test(output)) return;
     answeredUpTo = output.length;
-    const [prompt, answer] = remaining.shift() ?? [];
-    child.stdin.write(prompt !== undefined && output.endsWith(prompt) ? `${answer!}\r` : '\u0004');
+    const typed = answer(output);
+    child.stdin.write(typed === undefined ? '\u0004' : `${typed}\r`);
   });
   const [code] = (await once(child, 'close')) as [number | null];
   return { code, output: readOutput() };

@@ -14,7 +14,7 @@ execute() {
   mkdir -p "var/lib/$1"
   if [ -f "run/$1.before" ]; then . "./run/$1.before"; fi
   exec env -i PATH=/usr/bin:/bin HOME="$PWD/root" STATE_DIRECTORY="$PWD/var/lib/$1" AWS_EC2_METADATA_DISABLED=true \\
-    ETCD_KLOSET_HOST_CONFIG="$PWD/etc/etcd-kloset" ETCD_KLOSET_ATTACH_ROOT="$PWD" \\
+    ETCD_KLOSET_HOST_CONFIG="$PWD/etc/etcd-kloset" $(grep -qs ATTACH_PRESET etc/etcd-kloset/backup.env && echo "ETCD_KLOSET_ATTACH_ROOT=$PWD") \\
     $(sed -n "s#^ExecStart=#$PWD#p" "etc/systemd/system/$1") </dev/null >>"run/$1.log" 2>&1
 }
 is_running() { grep -qs '^State:.[RSD]' "/proc/$(cat "run/$1.pid" 2>/dev/null || echo none)/status"; }
