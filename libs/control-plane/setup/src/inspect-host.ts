@@ -139,15 +139,8 @@ export async function inspectMember(
     ...(variables ?? (await readConfiguredVariables(context.hostFileSystem))),
     ...endpointVariables,
   };
-  if (member === undefined && endpointVariables !== undefined) {
-    const client = await connectEtcd({
-      ...(await buildHostConnection(context, configuredVariables)),
-      signal,
-    });
-    const { clusterId } = client;
-    client.close();
-    return { name: hostname(), kind: undefined, clusterId, memberNames: [], variables: endpointVariables };
-  }
+  if (member === undefined && endpointVariables !== undefined)
+    return inspectEndpoints(context, configuredVariables, endpointVariables);
   const apiServer = member === undefined ? await findApiServer(context.hostFileSystem) : undefined;
   if (apiServer !== undefined) return inspectApiServer(context, apiServer, configuredVariables);
   if (member === undefined || !DISTRIBUTIONS[member.kind].supportsSetup) {
@@ -192,6 +185,30 @@ export async function inspectMember(
       memberNames: members.map(({ name }) => name).sort(),
       variables: { ...endpointVariables, ...detectedVariables },
       load: await readLoad(client, ownMember),
+    };
+  } finally {
+    client.close();
+  }
+}
+
+async function inspectEndpoints(
+  context: HostContext,
+  configured: Variables,
+  variables: Variables,
+): Promise<ClusterMember> {
+  const client = await connectEtcd({
+    ...(await buildHostConnection(context, configured)),
+    signal: context.signal,
+  });
+  try {
+    const load = await readLoad(client, (await client.members())[0]!);
+    return {
+      name: hostname(),
+      kind: undefined,
+      clusterId: client.clusterId,
+      memberNames: [],
+      variables,
+      load,
     };
   } finally {
     client.close();
