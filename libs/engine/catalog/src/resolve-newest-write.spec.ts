@@ -220,6 +220,20 @@ describe('an imported file that is the latest snapshot', () => {
     ]);
   });
 
+  it('is passed over if it may be from another cluster, and refused if there is no backup', async () => {
+    await prod.backUp('I', 10, 20, { ...IMPORTED, lastUnambiguousId: firstId });
+    expect(await resolveNow()).toEqual(['A itself']);
+    prod = await StoredCluster.create();
+    await prod.backUp('J', 5, 30, {
+      ...IMPORTED,
+      lastUnambiguousId: await prod.backUp('I', 9, 20, IMPORTED),
+    });
+    expect([(await resolveNow())[0], (await prod.resolve({ revision: 5 }))[0]]).toEqual([
+      'snapshot.ambiguous',
+      'snapshot.ambiguous',
+    ]);
+  });
+
   it('is only mentioned if its revision is lower, and not once the cluster was seen later', async () => {
     await prod.backUp('I', 9, 20, IMPORTED);
     expect(await resolveNow()).toEqual([

@@ -1,3 +1,4 @@
+import { resolveRestorePointAtRevision } from './resolve-revision.ts';
 import { IMPORTED, toMs } from './spec-support/outlines.ts';
 import { StoredCluster } from './spec-support/stored-cluster.ts';
 
@@ -10,6 +11,12 @@ beforeEach(async () => {
 
 const containing = (text: string): string => expect.stringContaining(text) as string;
 const resolve = (revision: number): Promise<string[]> => prod.resolve({ revision });
+const resolveDirectly = (revision: number) =>
+  resolveRestorePointAtRevision(
+    { cluster: prod.cluster, summary: Object.values(prod.snapshots).at(-1)!, isLatest: true },
+    revision,
+    undefined,
+  );
 
 describe('a revision of one timeline', () => {
   it('comes from the snapshot that holds it, or else from the one before it', async () => {
@@ -42,6 +49,25 @@ describe('a revision of one timeline', () => {
       ...(linkedRevision === 9 ? [containing('a gap between revision 10')] : []),
     ]);
     expect((await resolve(revision)).slice(1)).toEqual([]);
+  });
+
+  it('is refused if it lies in a part that was written with a revoked key, and in no other gap', async () => {
+    await prod.follow(10, [10]);
+    const revokedId = await prod.follow(11, [9000, 9001]);
+    prod.rotateKeys(20);
+    await prod.follow(13, [9010], { previous: revokedId });
+    prod.loseSegment(await prod.follow(14, [9020]));
+    await prod.follow(15, [9030]);
+    for (const revision of [12, 13])
+      await expect(resolveDirectly(revision)).rejects.toMatchObject({
+        code: 'moment.ahead',
+        message: containing(
+          `revision ${revision} cannot be restored, because the part of the change log with revisions 12 to 13 was written with a revoked key`,
+        ),
+        context: { revision },
+      });
+    for (const revision of [3, 14, 15])
+      expect(await resolveDirectly(revision)).toMatchObject({ snapshot: firstId });
   });
 
   it('warns if the newest changes have no snapshot', async () => {
@@ -90,12 +116,16 @@ describe('a revision after a rollback', () => {
 
   it('comes from the earlier timeline as far as both are known to be the same', async () => {
     await prod.follow(10, [10, 20]);
+    await prod.backUp('P', 12, 30);
     await prod.backUp('B', 20, 40, { etcd: { timeline: 2, linkedRevision: 8 } });
     expect(await resolve(8)).toEqual([
       'A 8',
       'revision 8 is taken from snapshot A of an earlier timeline, which the current timeline continues',
     ]);
-    expect((await resolve(9))[0]).toBe('moment.ambiguous');
+    await expect(resolveDirectly(9)).rejects.toMatchObject({
+      code: 'moment.ambiguous',
+      context: { revision: 9, snapshots: firstId },
+    });
   });
 
   it.each([

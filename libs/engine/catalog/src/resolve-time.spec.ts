@@ -1,6 +1,8 @@
+import { putDamageNote, recordForgetting } from '@etcd-kloset/kloset';
+import { listIntactAndRequestedSnapshots } from './resolve-newest-write.ts';
 import { resolveRestorePoint } from './resolve-restore-point.ts';
 import { at, IMPORTED, type SnapshotChanges, toMs } from './spec-support/outlines.ts';
-import { StoredCluster } from './spec-support/stored-cluster.ts';
+import { StoredCluster, toDigest } from './spec-support/stored-cluster.ts';
 
 let prod: StoredCluster;
 beforeEach(async () => {
@@ -38,6 +40,44 @@ describe('a time that the change log covers', () => {
     expect(await prod.resolve({ second: 3500 })).toEqual(['B 12']);
     expect(await prod.resolve({ second: 3500, name: 'A' })).toEqual(['A 12']);
     expect(await prod.resolve({ second: 500 })).toEqual(['A 10']);
+  });
+
+  it('can be restored from a forgotten snapshot that is named', async () => {
+    await prod.backUp('A', 10, 0);
+    const id = await prod.backUp('B', 10, 5);
+    await prod.follow(10, [10, 20]);
+    await prod.backUp('C', 5, 30, { etcd: { timeline: 2 } });
+    await recordForgetting(prod.cluster, [id], 'retention', at(40));
+    expect([await prod.resolve({ second: 15, name: 'B' }), await prod.resolve({ second: 15 })]).toEqual([
+      ['B 11'],
+      ['A 11'],
+    ]);
+    const summaries = await listIntactAndRequestedSnapshots({
+      cluster: prod.cluster,
+      summary: prod.snapshots['B']!,
+      isLatest: false,
+    });
+    expect(summaries).toMatchObject(Object.values(prod.snapshots).map((each) => ({ id: each.id })));
+  });
+
+  it('belongs to the timeline that was seen last before it, even if that began first', async () => {
+    await prod.backUp('A', 10, 0);
+    await prod.backUp('B', 5, 20, { etcd: { timeline: 2 } });
+    await prod.follow(10, [40, 50], { connectedAt: toMs(30) });
+    expect(await prod.resolve({ second: 45 })).toEqual(['A 11']);
+  });
+
+  it('reads the change log only from the last backup before it', async () => {
+    await prod.backUp('A', 10, 0);
+    const oldId = await prod.follow(10, [10]);
+    await prod.backUp('B', 11, 9000);
+    await prod.follow(11, [9010, 30_000]);
+    await prod.backUp('I', 3, 20_000, IMPORTED);
+    await prod.backUp('C', 13, 40_000);
+    for (const second of [9000, 25_000]) expect((await prod.resolve({ second })).length).toBe(1);
+    expect(
+      prod.storage.requests.filter((request) => request.startsWith('get') && request.endsWith(oldId)),
+    ).toEqual([]);
   });
 
   it('is dated by the change log from long before the only snapshot that holds its revision', async () => {
@@ -193,6 +233,14 @@ describe('a time after the last stored write', () => {
     expect((await prod.resolve({ second: 100, name: 'A' }))[0]).toBe('moment.ahead');
   });
 
+  it('of a timeline lasts until the first sign of another one, which an import is not', async () => {
+    await prod.follow(10, [10]);
+    await prod.backUp('I', 3, 20, IMPORTED);
+    await prod.follow(4, [80], { timeline: 2, connectedAt: toMs(70) });
+    await prod.backUp('B', 5, 100, { etcd: { timeline: 2 } });
+    expect(await prod.resolve({ second: 50 })).toEqual(['A 11', containing('had another history by @80.')]);
+  });
+
   it('of a timeline without a change log is refused', async () => {
     await prod.backUp('B', 5, 100, { etcd: { timeline: 2 } });
     expect((await prod.resolve({ second: 50 }))[0]).toBe('moment.no-times');
@@ -217,6 +265,19 @@ describe('a time after the last stored write', () => {
       expect((await prod.resolve({ second: 100, name: 'B' }))[0]).toBe('B 1');
     },
   );
+});
+
+it('a time before all snapshots is refused with the oldest intact one', async () => {
+  for (const [index, name] of ['A', 'B', 'C'].entries())
+    await prod.backUp(name, 10 * (index + 1), 10 * (index + 1));
+  await putDamageNote(prod.cluster, { type: 'damaged', objects: [toDigest('A')] }, at(40));
+  expect(await prod.resolve({ second: 5 })).toEqual([
+    'moment.no-times',
+    '@5 is before the oldest restore point of prod with a known time',
+    expect.stringMatching(
+      /^The oldest snapshot is B of @20: name it instead, without a time\. If it holds earlier revisions/,
+    ),
+  ]);
 });
 
 describe('a time between two snapshots', () => {

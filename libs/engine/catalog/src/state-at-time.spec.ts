@@ -13,6 +13,7 @@ describe('the revision at a time', () => {
       [BASE, snapshot(11, 15)],
       [segment(10, [18], late), segment(10, [10, 20]), segment(12, [30, 40], late)],
     );
+    expect(findRevisionAtTime(stored, at(5))).toEqual({ revision: 10, written: at(0), next: at(10) });
     expect(findRevisionAtTime(stored, at(19))).toEqual({ revision: 11, written: at(10), next: at(20) });
     expect(findRevisionAtTime(stored, at(20))).toEqual({
       revision: 12,

@@ -68,7 +68,7 @@ describe('a time without a change log', () => {
     ];
     expect(await prod.resolve({ second: 10 })).toEqual([
       ...refusal,
-      'Run `etcd-kloset restore-points --at @10` to see what exists for prod.',
+      'The oldest snapshot is B of @100: name it instead, without a time. Run `etcd-kloset restore-points --at @10` to see what exists for prod.',
     ]);
     await expect(
       resolveRestorePoint(prod.cluster, { reference: 'latest', cluster: 'prod', time: at(10) }),
@@ -186,12 +186,12 @@ it("each snapshot's change log is verified up to the next snapshot, if it has ha
   await prod.backUpRows('B', upTo(3), 20, { etcd: { linkedRevision: 3 } });
   await prod.follow(3, [30], { hashes: hashAt(4, upTo(3)) }, [put(4)]);
   await prod.backUpRows('C', upTo(4), 40, { etcd: { linkedRevision: 4 } });
-  await prod.follow(4, [50], {}, [put(5)]);
   const verify = async (): Promise<string[]> =>
     (await verifyAllChangeLogs(prod.cluster, { intactSnapshots: Object.values(prod.snapshots) })).map(
       ({ snapshot, status }) => prod.shorten(`${snapshot} ${status}`),
     );
   expect(await verify()).toEqual(['A verified', 'B mismatch']);
+  await prod.follow(4, [50], {}, [put(5)]);
   prod.corruptRecord('A');
   expect(await verify()).toEqual(['B mismatch']);
 });
