@@ -196,7 +196,6 @@ export async function applyForgetPlan(
       await recordOverride(cluster, { kind: 'forgotten', snapshots: [...snapshots], message });
   await recordUndoOfForgetting(cluster, revivedIds, 'retention');
   const ids = plan.decisions.filter(({ keep }) => !keep).map(({ snapshot }) => snapshot.id);
-  await forgetAgainstPolicy(plan, overruledIds, now, { skipsPolicyGrace: true, signal });
   await recordForgetting(
     cluster,
     ids.filter((id) => !overruledIds.includes(id)),
@@ -204,6 +203,8 @@ export async function applyForgetPlan(
     now,
     signal,
   );
+  // This comes last, because it also releases the expired snapshots that the rules would choose in place of these.
+  await forgetAgainstPolicy(plan, overruledIds, now, { skipsPolicyGrace: true, signal });
   if (ids.length + revivedIds.length > 0) await announceChange(cluster, 'changed');
   return ids;
 }
