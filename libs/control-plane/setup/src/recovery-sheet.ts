@@ -15,7 +15,7 @@ import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { toEndpointOptions } from './endpoint-options.ts';
 import { listApiServerNames, listMembersNotAmongHosts, type Plan } from './plan.ts';
 import { type Session } from './session.ts';
-import { toFolderPath, withObjectLockParameter } from './store-address.ts';
+import { toFolderPath } from './store-address.ts';
 
 /**
  * Writes the recovery sheet into the current folder, and makes this machine remember the same facts. They name all members, including those that this run leaves out.
@@ -68,8 +68,6 @@ export async function writeRecoverySheet(
     keyOption: survey.keyOption,
     hostOptions: { member: options.member, sshProgram: options.sshProgram },
     setupOptions: {
-      // The stored policy has the terms of the lock.
-      store: withObjectLockParameter(first.address, undefined),
       secondStore: secondAddress,
       ...(kind === undefined && toEndpointOptions(variables)),
       allowDelete: protection.isDeleteAllowed || undefined,

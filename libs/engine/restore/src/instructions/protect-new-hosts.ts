@@ -1,4 +1,5 @@
 import { type CommandOptions, suggestCommand } from '@etcd-kloset/errors';
+import { listParameters, withParameters } from '@etcd-kloset/storage';
 import { detectStorageKind, type StorageKind } from '@etcd-kloset/storage/backends';
 
 const ACCESS_KEY_PLACEHOLDER = 'ACCESS_KEY_FILE';
@@ -14,9 +15,12 @@ const ACCESS_KEY_PLACEHOLDER = 'ACCESS_KEY_FILE';
  */
 export function describeHowToProtectNewHosts(
   kind: StorageKind,
-  options: CommandOptions['setup'],
+  { store, ...otherOptions }: CommandOptions['setup'] & { readonly store: string },
   installedHost?: string,
 ): { action: string; command: string } {
+  // The stored policy has the terms of the lock, which an old command must not change back.
+  const parameters = listParameters(store).filter(([name]) => name !== 'lock');
+  const options = { ssh: otherOptions.ssh, store: withParameters(store, parameters), ...otherOptions };
   if (installedHost !== undefined && kind === 's3')
     return {
       action: `If you have replaced hosts, protect the new ones. They get the access key and the channels of ${installedHost}`,

@@ -78,6 +78,7 @@ export function formatRecoverySheet(
       ...hostOptions,
       ...storeAccessOptions,
       ...setupOptions,
+      store: address,
     });
   const lostStore = secondStore && describeLostStoreProcedure(store, secondStore);
   const rehearses = ownRestore === undefined && restoreOptions === undefined;
