@@ -11,6 +11,7 @@ import {
   encodeCredential,
   issueMaintenanceCredential,
   listClusterObjects,
+  listSegments,
   newTimestampedId,
   type ProtectionPolicy,
   putSegment,
@@ -22,6 +23,7 @@ import { createMemoryStorage, type MemoryStorage, newStore, putRecord } from '@e
 import { createStoreWithCopiedKeys } from '@etcd-kloset/replication';
 import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { temporaryFolder } from '@etcd-kloset/testing';
+import { applyForgetPlan, planForget, prune } from '@etcd-kloset/retention';
 import { DAY_MS, HOUR_MS } from '@etcd-kloset/timing';
 import { runCommandLine } from './run.ts';
 
@@ -251,6 +253,22 @@ describe('a copy from a locked store', () => {
       counts.push((await copy()).segments);
       await run(['forget', '--prune', '--store', REPLICA]);
     }
+    expect(counts).toEqual(Array.from(counts, () => 1));
+  });
+
+  it('does not repeat the change log that the replica has pruned after a hold', async () => {
+    await setPolicy({ retention: { last: 1 }, recoveryWindowMs: DAY_MS });
+    const noRows = { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() };
+    const counts: number[] = [];
+    for (let day = 0; day < 10; day++) {
+      await backUp({ rows: { total: day < 2 ? 1000 : 3, new: 0 } });
+      const description = { etcdCluster: 'cdf818194e3a8c32', after: 1, to: 1, times: [] };
+      await putSegment(owner, description, noRows, new Date());
+      counts.push((await copy()).segments);
+      await applyForgetPlan(await planForget(replica));
+      await prune(replica.store, replica.ring);
+    }
+    expect((await listSegments(replica)).length).toBeLessThan(8);
     expect(counts).toEqual(Array.from(counts, () => 1));
   });
 });

@@ -10,6 +10,8 @@ type DatedSegment = Pick<ListedSegment, 'id' | 'modified'>;
  * copy that was interrupted.
  */
 const FIRST_COPY_MS = 86_400_000;
+/** A longer period without segments in the target was pruned there, or had no follower. */
+const MAX_PAUSE_MS = 86_400_000;
 
 /**
  * Returns the time at which a copy of the change log starts. Earlier segments are useless in the target, because it has no snapshot to
@@ -25,8 +27,8 @@ export function findChangeLogCopyStart(snapshots: readonly string[]): number | u
 
 /**
  * Returns a predicate for the segments that the target should have. Ids do not show which snapshot is a usable base, so a new target
- * gets all that the source has kept. Later copies go back to the target's oldest segment, and at least cover the recovery window. They
- * do not repeat what the target has pruned.
+ * gets all that the source has kept. Later copies go back to the start of the target's unbroken change log, and at least cover the
+ * recovery window. They do not repeat what the target has pruned.
  *
  * @param snapshots the snapshot ids in the target
  */
@@ -38,8 +40,12 @@ export async function createCopyFilter(
 ): Promise<(segment: DatedSegment) => boolean> {
   const nowMs = +(await target.now());
   if (inTarget.every(({ modified }) => nowMs - +modified < FIRST_COPY_MS)) return () => true;
-  const oldestMs = inTarget.reduce((oldest, { id }) => Math.min(oldest, +parseIdTime(id)), Infinity);
   const retentionStartMs = findChangeLogStartByIds(snapshots, new Date(nowMs), recoveryWindowMs);
+  // During a hold, the target keeps an old part of its change log, and prunes what follows it.
+  const timesMs = inTarget.map(({ id }) => +parseIdTime(id)).sort((a, b) => a - b);
+  const oldestMs = timesMs.findLast(
+    (timeMs, index) => timeMs - (timesMs[index - 1] ?? -Infinity) > MAX_PAUSE_MS,
+  )!;
   return ({ id, modified }) => +parseIdTime(id) >= oldestMs || +modified > retentionStartMs;
 }
 
