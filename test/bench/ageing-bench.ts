@@ -4,7 +4,7 @@
  *   npm run bench -- ageing [--days=N] [--minutes=60] [--host-files=25] [--old-segments=60] [--real-days=1] [--details] [--json]
  *
  * `--details` prints the requests by folder, and compares the objects of a generated day with those of a real one.
- * `--busy [--megabytes=400] [--hours=3] [--days=56]` instead compares the store of a busy cluster with the plan of `setup`.
+ * `--busy [--megabytes=400] [--hours=3] [--days=52]` instead compares the store of a busy cluster with the plan of `setup`.
  * With `--days`, `--save=FILE` keeps the aged bucket. `--load=FILE` then repeats `status` and the restores on it.
  */
 import { execFileSync } from 'node:child_process';
@@ -31,7 +31,7 @@ if (savedFile !== undefined) {
   process.exit();
 } else if (process.argv.includes('--busy')) {
   const { plan, listed, storedSnapshots, bytes, dollars } = await measureGrowth(
-    { megabytes: numberOption('megabytes', 400), hours: numberOption('hours', 3), days: days || 56 },
+    { megabytes: numberOption('megabytes', 400), hours: numberOption('hours', 3), days: days || 52 },
     log,
   );
   console.log(`Planned: ${plan.snapshots.toFixed(0)} snapshots, ${formatMegabytes(plan.bytes)}`);

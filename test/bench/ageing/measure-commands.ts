@@ -16,8 +16,8 @@ export async function measureStatus(installation: Installation, log: Log): Promi
 }
 
 /**
- * The old points lie shortly before a daily snapshot, where the replay is longest. The recovery window ends after seven
- * days, but the lock keeps the change log for a month.
+ * The point in the recovery window lies shortly before a daily snapshot, where the replay is longest. The lock keeps the change
+ * log for a month. The base of such a point is forgotten, so that point follows the day's only real backup.
  *
  * @returns the requests for each point, apart from those for the snapshot's chunks
  */
@@ -30,9 +30,17 @@ export async function measureRestores(installation: Installation, log: Log): Pro
     points[`revision ${label}`] = [`--revision=${next.revision - 2}`];
   };
   addPoints('an hour ago', Date.parse(snapshots.at(-1)!.summary.time) - 2 * MINUTE_MS);
-  for (const daysAgo of [6, 29]) {
-    const timeMs = Date.now() - (Date.now() % DAY_MS) - daysAgo * DAY_MS - 125 * MINUTE_MS;
-    if (timeMs > installation.startMs) addPoints(`${daysAgo} days ago`, timeMs);
+  const midnightMs = Date.now() - (Date.now() % DAY_MS);
+  const inWindowMs = midnightMs - 6 * DAY_MS - 125 * MINUTE_MS;
+  if (inWindowMs > installation.startMs) addPoints('6 days ago', inWindowMs);
+  const lockedMs = midnightMs - 29 * DAY_MS - 30 * MINUTE_MS;
+  if (lockedMs > installation.startMs) {
+    const forgotten = await listSnapshots([withReadMemo(installation.owner)], 'forgotten');
+    const base = [...snapshots, ...forgotten.snapshots]
+      .map(({ summary }) => summary)
+      .find(({ time }) => Math.abs(Date.parse(time) - (lockedMs - 30 * MINUTE_MS)) < 10 * MINUTE_MS)!;
+    points['time 29 days ago'] = [`--time=${new Date(lockedMs).toISOString()}`];
+    points['revision 29 days ago'] = [`--revision=${base.revision + 1}`];
   }
   const counts: Record<string, number> = {};
   const file = path.join(installation.folder, 'restored.db');

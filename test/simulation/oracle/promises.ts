@@ -48,7 +48,8 @@ export class Promises {
 
   /** Returns what a replica knows after a copy at this time. */
   copy(): Promises {
-    return Object.assign(new Promises(), structuredClone({ ...this }));
+    const { policies, requests, pinnedUntilMs } = this;
+    return Object.assign(new Promises(), structuredClone({ policies, requests, pinnedUntilMs }));
   }
 
   /** Scheduled maintenance deletes under a weaker policy only after 48 hours. */

@@ -20,8 +20,8 @@ export interface EtcdLoad {
 const MIN_UPTIME_MS = 6 * HOUR_MS;
 /** The hourly writes of a busy Kubernetes cluster, for each byte of its database. */
 const USUAL_WRITES = { count: 43_000 / 400e6, bytes: 1 / 9 };
-/** The stored size of Kubernetes objects, as a share of their size in etcd. A snapshot omits the overwritten versions. */
-const STORED_SHARES = { database: 1 / 7.5, snapshot: 1 / 22, changeLog: 1 / 10 };
+/** The stored size of Kubernetes objects, as a share of their size in etcd. A snapshot omits the overwritten versions, and the change log has headers and indexes. */
+const STORED_SHARES = { database: 1 / 7.5, snapshot: 1 / 22, changeLog: 1 / 6 };
 /** What a snapshot or a segment takes even if it has no rows. */
 const OVERHEAD_BYTES = { snapshot: 50_000, segment: 2000 };
 /** The follower waits this long between two extra base snapshots. */
