@@ -144,7 +144,7 @@ function buildIncidentNotification(
   situation: Situation,
   channel: Subscription,
 ): NotifiedIncident {
-  const { labels, findStoreAddress = (store) => store } = situation;
+  const { labels, findStoreAddress = (store: string): string => store } = situation;
   const { id, code, store, since, cause, remedy } = problem;
   const data: EventData<'problem.opened'> = {
     problem: id,
