@@ -42,13 +42,7 @@ export {
   withParameters,
 } from './address-parameters.ts';
 export { toPortableAddress, redactUrl, describeEndpointOverride } from './addresses.ts';
-export {
-  type RetriedFailure,
-  type RetryPolicy,
-  wrapStorage,
-  withRetry,
-  withSignal,
-} from './storage-wrappers.ts';
+export { type RetriedFailure, wrapStorage, withRetry, withSignal } from './storage-wrappers.ts';
 export { findFrozenClass, isFrozenClass, getMinimumStorageDays } from './storage-class.ts';
 export {
   chownFile,

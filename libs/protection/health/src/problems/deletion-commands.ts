@@ -29,8 +29,10 @@ export function formatDeletionCommands(
         ]),
     'To confirm that it was intended:',
     `  ${suggestCommand('confirm', [acknowledgement!], { store, cluster })}`,
-    `Give the owner key with ETCD_KLOSET_KEY_FILE or --key-file${prefix === undefined ? '' : ', and connect to etcd as for a backup'}. ` +
-      'A host that was set up for backups uses its own settings if you omit --store.',
+    'The workstation that ran `setup` has the owner key. Elsewhere, add --key-file. On a host of `setup`, omit --store.' +
+      (prefix === undefined
+        ? ''
+        : ' Other machines must also give `write-back` the connection to etcd, as for a backup.'),
   ].join('\n');
 }
 
