@@ -164,7 +164,7 @@ export async function listStepsAfterReplacement(
   );
   const { action, command } = await describeProtection(session, participants);
   return [
-    `Unless the services back up this cluster, the new hosts take no backups. ${action}: ${command}`,
+    `Unless the services back up this cluster, the new hosts take no backups. The recovery sheet has any further options, such as --second-store. ${action}: ${command}`,
     ...(lostMembers.length === 0
       ? []
       : [

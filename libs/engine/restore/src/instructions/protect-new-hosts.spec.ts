@@ -9,6 +9,13 @@ describe('the command that protects new hosts', () => {
     );
   });
 
+  it.each([
+    ['sftp', 'sftp://nas/prod'],
+    ['local', '/srv/prod'],
+  ] as const)('has the consent that a store of the kind %s always needs', (kind, store) => {
+    expect(describeHowToProtectNewHosts(kind, { ...options, store }).command).toContain(' --allow-delete');
+  });
+
   it('needs no access key if a host has kept its installation', () => {
     expect(describeHowToProtectNewHosts('s3', options, 'cp1')).toEqual({
       action: expect.stringContaining('the access key and the channels of cp1') as string,

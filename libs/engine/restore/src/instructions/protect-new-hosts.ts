@@ -47,6 +47,8 @@ export function describeHowToProtectNewHosts(
     command: suggestCommand('setup', [], {
       ...options,
       ...(hasFolder && { ssh: undefined, sshProgram: undefined }),
+      // Nothing locks such a store, so `setup` refuses it without this option.
+      ...((kind === 'sftp' || kind === 'local') && { allowDelete: true }),
       hostCredentials,
     }),
   };
