@@ -115,6 +115,8 @@ await describeWith(requireEtcd(), 'confirm', () => {
     expect(await run(1, ['confirm', 'key-loss/unknown', ...owner, '--yes'])).toContain(
       'no open incident with',
     );
+    const mistypedId = (await findId('deletion/')).replace(/\/\d+\/0#/, '/1/0#');
+    expect(await run(1, ['confirm', mistypedId, ...owner, '--yes'])).toContain('no open incident with');
     expect(Object.keys(await listOpen(owner))).toHaveLength(2);
 
     const words = [...findCommands(refusal)[0]!.words, ...owner];

@@ -73,7 +73,10 @@ export const confirm: Action<typeof confirmOptions> = (invocation) =>
     const grown = open.filter(
       ({ id, effect }) => isConfirming && effect !== 'none' && ids.some((each) => isSameSubject(each, id)),
     );
-    for (const { id, message } of isConfirming ? open : []) report.warn(`${id} is still open: ${message}`);
+    for (const { id, message, effect, isViolation } of isConfirming ? open : [])
+      if (effect === 'none' && isViolation !== true)
+        report.note(`${id} holds its restore points until a stronger key confirms it`);
+      else report.warn(`${id} is still open: ${message}`);
     if (isConfirming && ids.some((id) => id.startsWith('new-cluster/')))
       report.note('take a backup, so that `latest` refers to the new cluster');
     report.answer(
@@ -112,8 +115,9 @@ function selectIncidents(
   return [...new Set(namedIds)].flatMap((id): OpenIncident | [] => {
     const incident = incidents.find((each) => each.id === id);
     if (incident !== undefined) return incident;
-    // The sender of an alert may use other thresholds than this command, or may have seen fewer of the deleted keys.
-    if (isMassDeletionId(id))
+    // The alert may have counted fewer of the deleted keys, or a weaker key may have ended it and left its hold.
+    const knownIds = [...incidents.map((each) => each.id), ...confirmedIds];
+    if (isMassDeletionId(id) && knownIds.some((each) => isSameSubject(each, id)))
       return { id, message: 'The mass deletion, as far as its alert reported it.', effect: 'close' };
     if (confirmedIds.includes(id)) return [];
     throw new CliError('confirm.not-open', `${name} has no open incident with the id ${id}`, {

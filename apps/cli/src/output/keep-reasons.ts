@@ -25,6 +25,7 @@ const PRUNE_REASONS: Readonly<Record<string, string>> = {
   ...KEEP_REASONS,
   ...mapCountRules(() => RECENT_POLICY),
   within: RECENT_POLICY,
+  policy: 'the first policy is less than 48 hours old, or the policy cannot be read',
 };
 
 /** Says why `prune` has not deleted a forgotten snapshot. */

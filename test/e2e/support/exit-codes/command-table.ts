@@ -64,7 +64,6 @@ const isUnpinned = async (trial: Trial): Promise<boolean> =>
 const endpoints = ({ endpoint }: Trial): string[] => ['--endpoints', endpoint];
 const dryRunOnHost = (trial: Trial): string[] => ['--dry-run', '--host-root', trial.writeHost()];
 
-const DELETION = 'deletion/2026-12-31T06:56/4/0#40';
 const setPolicy = ({ env }: Trial): Promise<unknown> =>
   runJson(['policy', 'set', '--keep-last', '9', '--yes'], env);
 
@@ -261,7 +260,7 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
   'policy show': { usages: [{ args: () => [], prepare: setPolicy, prints: () => /--keep-last 9/ }] },
   'policy set': { usages: [{ args: () => ['--keep-last', '9', '--yes'] }] },
   confirm: {
-    usages: [{ args: () => [DELETION, '--yes'] }],
+    usages: [{ args: () => ['--dry-run'], prepare: violatePolicy, prints: () => /violation\// }],
     unmatched: () => [[UNKNOWN, '--yes']],
   },
   'policy agree': { usages: [{ args: () => ['--yes'], prepare: violatePolicy }] },

@@ -11,6 +11,8 @@ export function withSimulatedWrites({ storage, cache, id, created, onRecovered }
   const changes = new Map<string, (ObjectInfo & { readonly bytes: Buffer }) | undefined>();
   const stat: Storage['stat'] = async (name, options) =>
     changes.has(name) ? changes.get(name) : storage.stat(name, options);
+  // A read-only folder has no clock, because reading it takes a test file.
+  const now = (): Promise<Date> => storage.now().catch(() => new Date());
   const simulated: Storage = {
     url,
     capabilities,
@@ -24,7 +26,7 @@ export function withSimulatedWrites({ storage, cache, id, created, onRecovered }
     async put(name, parts, options) {
       if ((await stat(name, options)) !== undefined) return 'exists';
       const bytes = Buffer.concat(parts instanceof Uint8Array ? [parts] : parts);
-      changes.set(name, { name, size: bytes.length, modified: await storage.now(), bytes });
+      changes.set(name, { name, size: bytes.length, modified: await now(), bytes });
       return 'created';
     },
     delete: (name) => Promise.resolve(void changes.set(name, undefined)),
@@ -46,7 +48,7 @@ export function withSimulatedWrites({ storage, cache, id, created, onRecovered }
       yield* written;
     },
     folders: (prefix, options) => storage.folders(prefix, options),
-    now: () => storage.now(),
+    now,
     close: () => Promise.resolve(),
   };
   return {
