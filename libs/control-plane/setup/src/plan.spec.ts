@@ -123,6 +123,13 @@ describe('the files of a host', () => {
     ).toMatchObject([access, access]);
   });
 
+  it("do not get this machine's access key for a second store", async () => {
+    const session = createSession({ store: '/srv/etcd', secondStore: 's3://copy/prod' });
+    await expect(planStoreAccess(session, '/srv/etcd', [{ ...HOST, variables: {} }])).rejects.toThrow(
+      'no access key for --second-store',
+    );
+  });
+
   it('keep a current key, and replace it after a rotation', () => {
     const installed = { ...HOST, files: buildHostFiles(PLAN, HOST, deriveSetupKeys(bundle), ARCHIVE).config };
     expect(buildHostFiles(PLAN, installed, deriveSetupKeys(bundle), ARCHIVE).config).toEqual(installed.files);

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { describeError } from '@etcd-kloset/errors';
-import { findReachableAddress } from '@etcd-kloset/hosts';
+import { describeError, formatNameList } from '@etcd-kloset/errors';
+import { CONFIG_FOLDER, findReachableAddress } from '@etcd-kloset/hosts';
 import { type Cluster, findNewestSnapshot, type SnapshotSummary } from '@etcd-kloset/kloset';
 import {
   describeStore,
@@ -10,7 +10,12 @@ import {
   type SheetFacts,
 } from '@etcd-kloset/restore';
 import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
-import { toPortableAddress, toSavedAddress, withExplicitEndpoint } from '@etcd-kloset/storage';
+import {
+  listParameters,
+  toPortableAddress,
+  toSavedAddress,
+  withExplicitEndpoint,
+} from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { toEndpointOptions } from './endpoint-options.ts';
 import { listApiServerNames, listMembersNotAmongHosts, type Plan } from './plan.ts';
@@ -77,6 +82,13 @@ export async function writeRecoverySheet(
   const name = `recovery-sheet-${cluster!.toLowerCase().replace(/[^a-z0-9._-]+/g, '-')}`;
   const file = path.resolve(`${name.slice(0, 63)}.txt`);
   await writeFile(file, `${sheet}\n`);
+  const hostFiles = [savedAddress, secondAddress ?? '']
+    .flatMap(listParameters)
+    .flatMap(([, value]) => (value.includes(`${CONFIG_FOLDER}/`) ? value : []));
+  if (hostFiles.length > 0)
+    report.warn(
+      `the recovery sheet needs ${formatNameList(hostFiles)}, which would be lost with this host. Keep copies with the sheet`,
+    );
   // Without `--ssh`, this machine is one of the hosts, whose commands use its installation.
   if (options.ssh.length > 0)
     await rememberCluster({

@@ -73,6 +73,7 @@ export async function planStoreAccess(
   hosts: readonly Host[],
 ): Promise<StoreAccess[]> {
   const { store, secondStore } = session.options;
+  requireKeyForSecondStore(session, address, hosts);
   const givenFirst =
     store === undefined ? undefined : await copyForHosts(session, address, STORE_FILE_PREFIX);
   const givenSecond =
@@ -124,6 +125,18 @@ export async function planStoreAccess(
       origin,
     };
   });
+}
+
+/** Hosts whose first store needs no access key must not get that of the administrator because an option was left out. */
+function requireKeyForSecondStore({ options }: Session, firstAddress: string, hosts: readonly Host[]): void {
+  const { secondStore, hostCredentials } = options;
+  if (secondStore === undefined || detectStorageKind(secondStore) !== 's3') return;
+  const hasKey = detectStorageKind(firstAddress) === 's3' || findHostWithKind(hosts, 's3') !== undefined;
+  if (hasKey || (hostCredentials ?? findParameter(secondStore, 'profile')) !== undefined) return;
+  throw new UsageError(
+    'The hosts have no access key for --second-store.',
+    'Create one for that bucket alone, and give its file to --host-credentials. If the hosts have an instance role, give an empty file.',
+  );
 }
 
 /** The hosts use one access key for two S3 stores if this machine does. @returns the profile of a second key */

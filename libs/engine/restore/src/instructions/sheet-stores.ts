@@ -21,7 +21,11 @@ export function describeCredentials(store: StoreDescription): string {
   return [
     ...(profile === undefined ? [] : [`${credentials}, in the AWS profile ${profile}`]),
     ...(namesCredentials(store) ? [] : [credentials]),
-    ...(files.length === 0 ? [] : [`${formatNameList(files)} (keep a copy outside the cluster)`]),
+    ...(files.length === 0
+      ? []
+      : [
+          `${formatNameList(files)} (keep a copy outside the cluster, and put it at that path before step 1)`,
+        ]),
   ].join('; ');
 }
 
