@@ -20,7 +20,7 @@ export interface Coverage {
   readonly tests: readonly { readonly durationMs: number; readonly mutantIds: readonly string[] }[];
 }
 
-export interface RunResult {
+interface RunResult {
   readonly failure?: string;
   /** The position of the test that failed. */
   readonly failedTest?: number;
@@ -28,7 +28,7 @@ export interface RunResult {
   readonly coverage?: Coverage;
 }
 
-export interface RunOptions {
+interface RunOptions {
   readonly mutantId?: string;
   readonly tests?: readonly number[];
   readonly timeoutMs: number;

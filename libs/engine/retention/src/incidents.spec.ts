@@ -108,6 +108,13 @@ describe('a loss of most keys', () => {
   });
 });
 
+it('a loss after a snapshot without a census is not ended by the number of keys', () => {
+  const lost = snapshot(2, { keys: { ...census(10).keys!, parentLive: 100 } });
+  expect(listKinds([snapshot(1), lost, snapshot(3, { ...onTimeline(2), ...census(100) })])).toEqual([
+    'key-loss',
+  ]);
+});
+
 describe('a change of cluster', () => {
   const doubtful = (hour: number): HistorySnapshot =>
     snapshot(hour, { lastUnambiguousId: idAt(1), ...onTimeline(2) });

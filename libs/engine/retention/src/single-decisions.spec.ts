@@ -83,6 +83,12 @@ describe('forgetting one snapshot', () => {
     expect(await listStates()).toEqual(['expired', 'released', 'listed']);
   });
 
+  it('that the rules keep leaves the other listed ones to the next run of retention', async () => {
+    const ids = await backUpUnder({ retention: { last: 2 } }, 4);
+    await forgetSnapshot(test.owner, ids[2]!, test.clock.now);
+    expect(await listStates()).toEqual(['listed', 'listed', 'released', 'listed']);
+  });
+
   it('that the rules keep releases the expired ones too, which would take its place', async () => {
     const ids = await backUpUnder({ retention: { last: 2 } }, 4);
     await test.forget();
@@ -112,6 +118,19 @@ it("a copy takes the source's last expiry of each pin, unless the target has dec
     { id: ids[2], until: late },
     { id: ids[5] },
   ]);
+});
+
+it('an unreadable policy entry cannot be given up without the others', async () => {
+  await backUpUnder({ retention: { last: 2 } }, 1);
+  await backUpUnder({ retention: { last: 3 } }, 1);
+  for (const [name, object] of test.storage.objects)
+    if (name.includes('-policy-')) object.bytes = Buffer.of(0);
+  const [first, second] = (await reviewHistory(test.owner)).incidents;
+  await expect(planSettlement(test.owner, 'agree', [first!.id])).rejects.toMatchObject({
+    code: 'retention.inseparable-incidents',
+    message: containing(`would also close ${second!.id}`),
+    advice: containing('Name these incidents too'),
+  });
 });
 
 describe("the owner's settlement", () => {

@@ -113,6 +113,7 @@ describe('what a lock has forced other commands to leave behind', () => {
     expect((await store.prune()).waiting).toEqual([
       { why: 'locked', objects: 1, bytes: 0, from: atHour(72) },
     ]);
+    expect(store.storage.requests.filter((request) => /^delete .*write-probe/.test(request))).toEqual([]);
     await store.at(72).prune();
     expect(store.has('write-probe')).toBe(false);
   });
@@ -209,7 +210,8 @@ describe('a checkpoint', () => {
     expect(await countCheckpoints()).toBe(1);
     await append('request');
     expect(await countCheckpoints()).toBe(2);
-    const [name] = store.list('/snapshots/');
+    const [name, lostName] = store.list('/snapshots/');
+    store.storage.lose(lostName!);
     store.at(9).storage.overwrite(name!, store.storage.objects.get(name!)!.bytes);
     expect([await countCheckpoints(), await listCopies('-checkpoint-')]).toEqual([3, []]);
   });
