@@ -52,12 +52,14 @@ describe('a time that the change log covers', () => {
       ['B 11'],
       ['A 11'],
     ]);
-    const summaries = await listIntactAndRequestedSnapshots({
-      cluster: prod.cluster,
-      summary: prod.snapshots['B']!,
-      isLatest: false,
-    });
-    expect(summaries).toMatchObject(Object.values(prod.snapshots).map((each) => ({ id: each.id })));
+    for (const summary of Object.values(prod.snapshots)) {
+      const summaries = await listIntactAndRequestedSnapshots({
+        cluster: prod.cluster,
+        summary,
+        isLatest: false,
+      });
+      expect(prod.shorten(summaries.map((each) => each.id).join(''))).toBe(summary.id === id ? 'ABC' : 'AC');
+    }
   });
 
   it('belongs to the timeline that was seen last before it, even if that began first', async () => {

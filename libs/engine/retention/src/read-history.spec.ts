@@ -1,6 +1,7 @@
 import {
   appendJournalEntry,
   DEFAULT_POLICY,
+  putMarkerUnlessValidExists,
   recordForgetting,
   recordPolicy,
   recordUndoOfForgetting,
@@ -32,6 +33,7 @@ it('a snapshot is released only if an operator has forgotten it since its last u
     await forget(index, 'retention');
     await recordUndoOfForgetting(test.host, [ids[index]!], cause);
     await appendJournalEntry(test.host, DECISION_ENTRY, { action: 'forget', snapshots: [ids[index]!] });
+    await putMarkerUnlessValidExists(test.host, 'forgotten', ids[index]!, {}, test.clock.now);
   }
   const { snapshots } = (await readClusterState(test.host)).history;
   expect(snapshots.map(({ state }) => state)).toEqual(['expired', 'expired', 'released', 'listed']);
@@ -49,6 +51,7 @@ it('the latest snapshot is a listed one, and the change log builds on all but th
 
 it("a review reads only those expired records that the owner's rules seem to keep", async () => {
   await recordPolicy(test.owner, { ...DEFAULT_POLICY, retention: { last: 3 } });
+  test.wait(2);
   for (const index of [0, 1]) await forget(index, 'retention');
   test.storage.requests.length = 0;
   expect((await reviewHistory(test.host)).incidents).toMatchObject([{ snapshots: [ids[1]] }]);

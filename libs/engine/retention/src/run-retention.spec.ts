@@ -122,6 +122,16 @@ describe('a run of `forget`', () => {
     },
   );
 
+  it("with another interval still keeps what the policy's own interval promises", async () => {
+    await setPolicy({ retention: { last: 2 }, snapshotIntervalMs: 6 * HOUR_MS });
+    await test.work(8, 1);
+    for (const retention of [undefined, { last: 3 }]) {
+      const option = { snapshotIntervalMs: HOUR_MS, ...(retention && { retention }) };
+      const { decisions, overruledIds } = await planForget(test.host, { overrides: { option } });
+      expect([decisions[0]!.reasons, decisions[1]!.reasons, overruledIds]).toEqual([['policy'], [], []]);
+    }
+  });
+
   it('records a violation that it finds, once', async () => {
     await setPolicy({ retention: { last: 2 } });
     const ids = await test.work(2);

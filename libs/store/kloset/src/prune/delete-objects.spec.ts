@@ -187,25 +187,34 @@ describe('a chunk that no record needs', () => {
     expect([(await store.at(72).prune()).stopped, store.listChunks()]).toEqual([undefined, [1]]);
   });
 
-  it('stays as the replacement of a needed one, whose marker is deleted with the last snapshot', async () => {
-    const id = await store.backUp(1);
-    const table = { digest: 'a'.repeat(64), size: 5 };
-    await store.storage.put(tableName(store.cluster.id, table.digest), Buffer.alloc(5));
-    const [lost, chunk] = [await store.putChunk(1), await store.putChunk(2)];
-    await putReplacementMarker(
-      store.cluster,
-      lost.digest,
-      { kind: 'chunk', chunk, table, rows: 1, plainBytes: 1, firstMain: 1, firstSub: 0 },
-      store.clock.now,
-    );
-    store.storage.lose(store.list('/chunks/')[0]!);
-    for (const hour of [24, 72])
-      expect(await store.at(hour).prune()).toMatchObject({ stopped: undefined, waiting: [] });
-    expect(store.has('/replaced/')).toBe(true);
-    await store.forget(id);
-    for (const hour of [73, 121]) await store.at(hour).prune();
-    expect([store.listChunks(), store.has('/tables/'), store.has('/replaced/')]).toEqual([[], false, false]);
-  });
+  it.each(['missing', 'corrupt', 'in cold storage'])(
+    'stays as the replacement of one that is %s, until the last snapshot is deleted',
+    async (state) => {
+      const id = await store.backUp(1);
+      const table = { digest: 'a'.repeat(64), size: 5 };
+      await store.storage.put(tableName(store.cluster.id, table.digest), Buffer.alloc(5));
+      const [lost, chunk] = [await store.putChunk(1), await store.putChunk(2)];
+      await putReplacementMarker(
+        store.cluster,
+        lost.digest,
+        { kind: 'chunk', chunk, table, rows: 1, plainBytes: 1, firstMain: 1, firstSub: 0 },
+        store.clock.now,
+      );
+      const [name] = store.list('/chunks/');
+      if (state === 'missing') store.storage.lose(name!);
+      if (state === 'in cold storage') store.storage.objects.get(name!)!.readError = 'storage.frozen';
+      for (const hour of [24, 72])
+        expect(await store.at(hour).prune()).toMatchObject({ stopped: undefined, waiting: [] });
+      expect(store.has('/replaced/')).toBe(true);
+      await store.forget(id);
+      for (const hour of [73, 121, 122]) await store.at(hour).prune();
+      expect([store.listChunks(), store.has('/tables/'), store.has('/replaced/')]).toEqual([
+        [],
+        false,
+        false,
+      ]);
+    },
+  );
 });
 
 describe('a deletion list', () => {

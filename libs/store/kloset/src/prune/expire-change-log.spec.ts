@@ -1,4 +1,5 @@
 import { StorageError } from '@etcd-kloset/storage';
+import { jest } from '@jest/globals';
 import { listSegmentObjects } from '../change-log/list-change-log.ts';
 import { batchPrefix, INDEX_FOLDER, newIndexId, rollUpId } from '../format/change-log-names.ts';
 import { changeLogObjectName, newTimestampedId, snapshotRecordName } from '../format/object-names.ts';
@@ -151,6 +152,14 @@ it('a versioned bucket loses all versions of many expired segments, with one lis
   expect(store.storage.requests.filter((request) => request.startsWith('list-versions followed/'))).toEqual(
     [changeLogObjectName(store.cluster.id, ''), names[3]!, names[20]!].map((name) => `list-versions ${name}`),
   );
+});
+
+it('the versions of expired segments are listed without those of a long change log', async () => {
+  store = await StoreToPrune.create({ isVersioned: true });
+  await followAt(...Array.from({ length: 30 }, (_, hour) => hour));
+  const listHistory = jest.spyOn(store.storage.versions!, 'history');
+  await store.prune({ changeLog: { ...KEEP_CHANGE_LOG, orphanedBeforeMs: hourToMs(15) } });
+  expect(await listHistory.mock.results.at(-1)!.value).toHaveLength(16 + 4);
 });
 
 describe('an index', () => {
