@@ -92,9 +92,10 @@ function saveProgress(): void {
 }
 
 async function judgeSample(worker: TestProcess): Promise<void> {
-  let isInterrupted = false;
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => (isInterrupted = true));
-  const mustStop = (): boolean => isInterrupted || process.uptime() > Number(options.minutes) * 60;
+  const interruption = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interruption.abort());
+  const mustStop = (): boolean =>
+    interruption.signal.aborted || process.uptime() > Number(options.minutes) * 60;
   for (const testFile of testFiles.filter((file) => !(file in progress.coverageByFile))) {
     if (mustStop()) return;
     const { failure, coverage } = await worker.run(testFile, { timeoutMs: 600_000 });
@@ -104,7 +105,7 @@ async function judgeSample(worker: TestProcess): Promise<void> {
   for (const mutant of sample.filter(({ id }) => !(id in progress.verdicts))) {
     const verdict = await judgeMutant(mutant, progress.mutants, progress.coverageByFile, worker);
     // The terminal also sends ^C to the worker, whose exit would look like a failed test.
-    if (!isInterrupted) progress.verdicts[mutant.id] = verdict;
+    if (!interruption.signal.aborted) progress.verdicts[mutant.id] = verdict;
     if (mustStop()) return;
   }
 }

@@ -97,13 +97,19 @@ describe('stored changes that cannot be restored', () => {
     ],
     [
       'the part of the change log with revision 12 is missing',
-      async () => [prod.loseSegment(await prod.follow(11, [20])), await prod.follow(12, [40])],
+      async () => {
+        prod.loseSegment(await prod.follow(11, [20]));
+        await prod.follow(12, [40]);
+      },
       13,
       40,
     ],
     [
       'the part of the change log with revision 12 is corrupt',
-      async () => [prod.corruptSegment(await prod.follow(11, [20]), 'header'), await prod.follow(12, [40])],
+      async () => {
+        prod.corruptSegment(await prod.follow(11, [20]), 'header');
+        await prod.follow(12, [40]);
+      },
       13,
       40,
     ],

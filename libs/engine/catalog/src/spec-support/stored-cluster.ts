@@ -110,7 +110,7 @@ export class StoredCluster {
       ...times,
       ...changes,
     };
-    this.clock.now = new Date(seconds.length === 0 ? description.seenAt! : receivedMs);
+    this.clock.now = new Date(seconds.length === 0 ? description.seenAt : receivedMs);
     const id = await putSegment(this.cluster, description, encodeRawRows(rows), this.clock.now);
     this.#lastSegment = { id, to };
     return id;

@@ -113,7 +113,11 @@ describe('what a lock has forced other commands to leave behind', () => {
     expect((await store.prune()).waiting).toEqual([
       { why: 'locked', objects: 1, bytes: 0, from: atHour(72) },
     ]);
-    expect(store.storage.requests.filter((request) => /^delete .*write-probe/.test(request))).toEqual([]);
+    expect(
+      store.storage.requests.filter(
+        (request) => request.startsWith('delete ') && request.includes('write-probe'),
+      ),
+    ).toEqual([]);
     await store.at(72).prune();
     expect(store.has('write-probe')).toBe(false);
   });

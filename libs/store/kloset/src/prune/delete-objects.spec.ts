@@ -126,7 +126,10 @@ describe('a forgotten snapshot', () => {
   ])('is deleted only within three minutes of the announcement: %f h', async (delay, count) => {
     await forgetOne();
     let hour = 1;
-    store.intercept = (request) => void (/^put .*doomed/.test(request) && store.at((hour += delay)));
+    store.intercept = (request) => {
+      if (/^put .*doomed/.test(request)) store.at((hour += delay));
+      return undefined;
+    };
     const { removed, stopped } = await store.prune();
     expect(removed).toHaveLength(count);
     expect(
@@ -347,8 +350,10 @@ describe('a prune that cannot finish', () => {
   it('stops at once when it is cancelled', async () => {
     const id = await forgetOne();
     const controller = new AbortController();
-    store.intercept = (request) =>
-      void (/^put .*doomed/.test(request) && controller.abort(new Error('cancelled')));
+    store.intercept = (request) => {
+      if (/^put .*doomed/.test(request)) controller.abort(new Error('cancelled'));
+      return undefined;
+    };
     await expect(store.prune({}, { signal: controller.signal })).rejects.toThrow('cancelled');
     expect(store.has(`snapshots/${id}`)).toBe(true);
   });
