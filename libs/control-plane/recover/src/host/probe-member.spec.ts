@@ -22,7 +22,7 @@ beforeEach(async () => {
     id: '1',
     name: 'old',
     learner: false,
-    peerUrls: [`http://127.0.0.1:${(server.address() as AddressInfo).port}`],
+    peerUrls: [`https://127.0.0.1:${(server.address() as AddressInfo).port}`],
   };
 });
 afterEach(() => void server.close());
@@ -31,7 +31,11 @@ it('an old member is stopped only if its port refuses connections, also for a ho
   const probe = async (host: Pick<RecoverableMember, 'tls'>, member = oldMember): Promise<string> =>
     (await probePeers(context, host, [member]))[0]!.isRunning.answer;
   expect(await probe(blankHost)).toBe('yes');
-  expect(await probe({ tls: undefined })).toBe('unknown');
+  const withoutTls = {
+    ...oldMember,
+    peerUrls: oldMember.peerUrls.map((url) => url.replace('https', 'http')),
+  };
+  expect(await probe(blankHost, withoutTls)).toBe('unknown');
   expect(await probe(blankHost, { ...oldMember, peerUrls: [] })).toBe('unknown');
   await once(server.close(), 'close');
   expect(await probe(blankHost)).toBe('no');
