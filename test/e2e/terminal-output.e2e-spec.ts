@@ -203,7 +203,7 @@ await describeWith(
         await Promise.all(hosts.map((host) => host.get('/marker')));
         await runCommand(['backup'], variables);
         expect((await show('status', 1, variables)).text).toMatch(
-          /etcd lost its data \(prod\).* Next[^:]*: Restore .* etcd-kloset recover .* etcd-kloset confirm [^`]*`\.$/,
+          /etcd lost its data \(prod\).* Next[^:]*: Restore .* etcd-kloset recover .* etcd-kloset confirm .* --cluster prod$/,
         );
       });
     });
