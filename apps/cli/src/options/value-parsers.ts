@@ -112,7 +112,6 @@ export function isMassDeletionId(text: string): boolean {
 }
 
 export function parseDeletionId(text: string): string {
-  if (!isMassDeletionId(text))
-    throw new Error('is not the id of a mass deletion, as its message prints it');
+  if (!isMassDeletionId(text)) throw new Error('is not the id of a mass deletion, as its message prints it');
   return text;
 }

@@ -138,7 +138,6 @@ export {
   type PriceList,
   THAW_TIERS,
   type ThawEstimate,
-  type UsualTime,
 } from './thaw/estimate.ts';
 export {
   type Amount,

@@ -22,8 +22,11 @@ export async function readOpenIncidents(
 ): Promise<{ readonly incidents: readonly OpenIncident[]; readonly confirmedIds: readonly string[] }> {
   const { problemList } = await readStoreStatus(cluster.store, cluster.ring, { ...options, cluster: name });
   const { incidents, confirmations } = await reviewHistory(cluster);
-  const alarms = [...problemList.problems, ...problemList.pending].flatMap(({ acknowledgement: id, cause }): OpenIncident | [] =>
-    id === undefined || incidents.some((each) => each.id === id) ? [] : { id, message: cause, effect: 'close' },
+  const alarms = [...problemList.problems, ...problemList.pending].flatMap(
+    ({ acknowledgement: id, cause }): OpenIncident | [] =>
+      id === undefined || incidents.some((each) => each.id === id)
+        ? []
+        : { id, message: cause, effect: 'close' },
   );
   return {
     incidents: [
