@@ -124,7 +124,12 @@ async function findLapsedIds(
     new Date(0);
   const snapshotsThen = history.snapshots.filter(({ time }) => time <= lastRun);
   const neededThen = decideNeeded({ ...history, snapshots: snapshotsThen }, policy, decisions, lastRun);
+  // The run decided before it stored its result, and a pin may have ended in between.
+  const wasPinned = ({ id }: HistorySnapshot): boolean =>
+    decisions.pins.get(id)?.some(({ untilMs }) => untilMs > +lastRun - SKEW_MS) === true;
   return listed.flatMap((each) =>
-    !isNeeded(needed, each) && (each.time > lastRun || isNeeded(neededThen, each)) ? each.id : [],
+    !isNeeded(needed, each) && (each.time > lastRun || isNeeded(neededThen, each) || wasPinned(each))
+      ? each.id
+      : [],
   );
 }

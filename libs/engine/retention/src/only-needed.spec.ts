@@ -14,6 +14,7 @@ import { DAY_MS, HOUR_MS } from '@etcd-kloset/timing';
 import { forgetSnapshot } from './pin-or-forget-one.ts';
 import { previewRetention } from './preview.ts';
 import { reviewHistory } from './review.ts';
+import { pinSnapshot } from './pin-or-forget-one.ts';
 import { FollowedCluster } from './spec-support/followed-cluster.ts';
 
 const POLICY: ProtectionPolicy = { ...DEFAULT_POLICY, retention: { last: 1 }, recoveryWindowMs: 3 * DAY_MS };
@@ -76,6 +77,17 @@ describe('under a lock that outlasts the recovery window', () => {
   it('renews no lock outside the window, even before `forget` has run', async () => {
     const test = await install(30);
     const ids = await test.work(10);
+    expect(await test.extendLocks()).toEqual(ids.slice(7));
+  });
+
+  it('renews no lock of a snapshot whose pin ended during the last run of `forget`', async () => {
+    const test = await install(30);
+    const ids = await test.work(10);
+    await pinSnapshot(test.owner, ids[0]!, { until: new Date(+test.clock.now + 1000) }, test.clock.now);
+    expect(await test.forget()).toEqual(ids.slice(1, 7));
+    test.wait(2 / 3600);
+    await recordTaskResult(test.host, 'retention', {});
+    test.wait(1);
     expect(await test.extendLocks()).toEqual(ids.slice(7));
   });
 
