@@ -5,10 +5,12 @@ import {
   type ExtendOptions,
   changeLogPrefix,
   ignoreObjectError,
+  isAboutPin,
   isChangeLogNeededAt,
   lockNeededObjects,
   type LockOptions,
   type LockSurvey,
+  parsePinExpiry,
   SKEW_MS,
   type Store,
   surveyLocks,
@@ -124,9 +126,13 @@ async function findLapsedIds(
     new Date(0);
   const snapshotsThen = history.snapshots.filter(({ time }) => time <= lastRun);
   const neededThen = decideNeeded({ ...history, snapshots: snapshotsThen }, policy, decisions, lastRun);
-  // The run decided before it stored its result, and a pin may have ended in between.
-  const wasPinned = ({ id }: HistorySnapshot): boolean =>
-    decisions.pins.get(id)?.some(({ untilMs }) => untilMs > +lastRun - SKEW_MS) === true;
+  // The decisions list only the pins that still last.
+  const wasPinned = ({ id }: HistorySnapshot): boolean => {
+    const entry = decisions.entriesBySnapshot.get(id)?.findLast(({ body }) => isAboutPin(body));
+    if (entry === undefined) return false;
+    const endMs = entry.body.action === 'pin' ? parsePinExpiry(entry.body.until) : +entry.time;
+    return endMs > +lastRun - SKEW_MS;
+  };
   return listed.flatMap((each) =>
     !isNeeded(needed, each) && (each.time > lastRun || isNeeded(neededThen, each) || wasPinned(each))
       ? each.id

@@ -80,7 +80,7 @@ describe('under a lock that outlasts the recovery window', () => {
     expect(await test.extendLocks()).toEqual(ids.slice(7));
   });
 
-  it('renews no lock of a snapshot whose pin ended during the last run of `forget`', async () => {
+  it('renews no lock of a snapshot whose pin has ended since the last run of `forget`', async () => {
     const test = await install(30);
     const ids = await test.work(10);
     await pinSnapshot(test.owner, ids[0]!, { until: new Date(+test.clock.now + 1000) }, test.clock.now);
