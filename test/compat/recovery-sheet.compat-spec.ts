@@ -11,6 +11,7 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { formatShellCommand } from '@etcd-kloset/errors';
@@ -196,7 +197,7 @@ await describeWith(
         name: 'an etcd that is known only by its endpoint, and a lost folder with a second one',
         createStores: (folder) => ({
           words: ['--store', `${folder}/disk/prod`, '--second-store', '../../copy', '--allow-delete'],
-          loseFirstStore: () => Promise.resolve(rmSync(`${folder}/disk/prod`, { recursive: true })),
+          loseFirstStore: () => rm(`${folder}/disk/prod`, { recursive: true }),
         }),
         etcd: 'endpoint',
         isLocal: true,

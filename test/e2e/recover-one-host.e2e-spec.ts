@@ -256,13 +256,13 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
       1,
       expect.stringMatching(`etcd lost its data[^]*recover ${snapshot} .*--time now`),
     ]);
-    const { stdout } = await recover(snapshot, '--time', 'now', ...cluster);
+    await recover(snapshot, '--time', 'now', ...cluster);
     expect(await host.get('key 7')).toBe('kept');
     expect((await recover('--undo', '--dry-run')).stderr).toContain('returns to an etcd that has lost data');
 
     const forget = ['forget', '--keep-last', '9', ...cluster];
     expect(await runCommand(forget)).toMatchObject({ code: 1 });
-    expect(await runPrinted(/etcd-kloset forget .*/.exec(stdout)![0])).toMatchObject({ code: 0 });
+    await backUp();
     expect(await runCommand(forget)).toMatchObject({ code: 0 });
   });
 

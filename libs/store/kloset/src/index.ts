@@ -242,7 +242,7 @@ export {
   toSegmentOutline,
 } from './change-log/segment-header-summaries.ts';
 export { createReplayPlanner, planReplay, type ReplayPlan } from './change-log/replay-plan.ts';
-export { isChangeLogNeededAt } from './prune/prune-decision.ts';
+export { isChangeLogNeededAt, type NeededChangeLog } from './change-log/needed-change-log.ts';
 export { findHoles, formatRevisionSpan, getSnapshotRevisionSpan } from './change-log/change-log-holes.ts';
 export {
   type Checkpoint,
@@ -592,7 +592,7 @@ export {
   PIN_ENTRY,
 } from './markers/snapshot-decisions.ts';
 export { type PruneOptions, type PruneReport, type PruneRound, pruneStore } from './prune/prune.ts';
-export { type DecidePrune, type NeededChangeLog } from './prune/prune-decision.ts';
+export { type DecidePrune } from './prune/prune-decision.ts';
 export { type DecideLocks } from './locks/plan-cluster-locks.ts';
 export { readSnapshotHistory, type SnapshotHistory } from './snapshots/snapshot-history.ts';
 export {

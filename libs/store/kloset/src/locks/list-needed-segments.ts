@@ -16,7 +16,7 @@ import {
   parseIdTime,
   parseObjectName,
 } from '../format/object-names.ts';
-import { isChangeLogNeededAt } from '../prune/prune-decision.ts';
+import { isChangeLogNeededAt } from '../change-log/needed-change-log.ts';
 import { type NeededName } from './list-needed-objects.ts';
 import { computeLockSchedule, type LockShare, tryReadLock } from './lock-schedule.ts';
 import { type ClusterLockPlan } from './plan-cluster-locks.ts';

@@ -9,7 +9,7 @@ import { clusterPrefix, journalPrefix, parseObjectName } from '../format/object-
 import { type JournalObject, toJournalObject } from '../journal/journal.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
-import { type NeededChangeLog } from '../prune/prune-decision.ts';
+import { type NeededChangeLog } from '../change-log/needed-change-log.ts';
 import { type Store } from '../store/store.ts';
 import { listVersionedObjects, type VersionedObject } from './stored-versions.ts';
 import { tolerateDeniedJournal } from '../journal/prune-fence.ts';

@@ -5,7 +5,7 @@ import { batchPrefix, INDEX_FOLDER, newIndexId, rollUpId } from '../format/chang
 import { changeLogObjectName, newTimestampedId, snapshotRecordName } from '../format/object-names.ts';
 import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { joinOldSegments } from './join-segments.ts';
-import { type NeededChangeLog } from './prune-decision.ts';
+import { type NeededChangeLog } from '../change-log/needed-change-log.ts';
 import { atHour, hourToMs, KEEP_CHANGE_LOG, StoreToPrune, TICK } from './testing/store-to-prune.ts';
 
 let store: StoreToPrune;

@@ -21,7 +21,8 @@ import { deleteRolledUpSegments } from './delete-rolled-up-segments.ts';
 import { isJoinedObjectIntact, joinOldSegments, SETTLED_MS } from './join-segments.ts';
 import { type ObjectDeleter } from './object-deleter.ts';
 import { MAX_RENEWAL_MS } from '../locks/lock-schedule.ts';
-import { isChangeLogNeededAt, type NeededChangeLog, type PruneDecision } from './prune-decision.ts';
+import { isChangeLogNeededAt, type NeededChangeLog } from '../change-log/needed-change-log.ts';
+import { type PruneDecision } from './prune-decision.ts';
 import { withExpiryRecords } from './expiry-records.ts';
 import { LOCK_MARGIN_MS } from '@etcd-kloset/storage';
 

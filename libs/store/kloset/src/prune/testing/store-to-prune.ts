@@ -16,7 +16,8 @@ import {
   type MemoryStorageOptions,
 } from '../../testing/memory-storage.ts';
 import { newStore } from '../../testing/new-store.ts';
-import { type NeededChangeLog, type PruneDecision } from '../prune-decision.ts';
+import { type NeededChangeLog } from '../../change-log/needed-change-log.ts';
+import { type PruneDecision } from '../prune-decision.ts';
 import { type PrunedCluster } from '../prune-run.ts';
 import { type PruneOptions, pruneStore } from '../prune.ts';
 
