@@ -86,8 +86,8 @@ await describeConsole('daily operations in the console', (fixture) => {
       await setAlarm('ACTIVATE');
       await backupThroughApi(api(), 'far').finally(() => setAlarm('DEACTIVATE'));
       const page = await fixture.open('viewerKey');
-      await expandRow(page.getByRole('button', { name: 'etcd alarm' }));
-      await page.getByText(/NOSPACE/).waitFor();
+      await expandRow(page.getByRole('button', { name: 'etcd alarm: NOSPACE' }));
+      await page.getByText('etcd had raised NOSPACE when').waitFor();
       await goTo(page, 'snapshots?cluster=far');
       await page.getByText('alarm NOSPACE').first().waitFor();
     });

@@ -4,7 +4,7 @@ import { checkStore } from '../check/check-store.ts';
 import { encodeRawRows, sampleRows } from '../check/testing/plain-rows.ts';
 import { type Cluster, clusterByName } from '../cluster/cluster-folder.ts';
 import { countDeletedNewerBackups } from '../readers/deleted-backups.ts';
-import { isIndexId, isRecentSegmentId } from '../format/change-log-names.ts';
+import { isIndexId, isRecentSegmentId, isRetractionId } from '../format/change-log-names.ts';
 import { changeLogObjectName, isMergedObjectId, newTimestampedId } from '../format/object-names.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
@@ -318,7 +318,10 @@ describe('header indexes', () => {
     const expected = await readSpans();
     storage.requests.length = 0;
     expect(await readSpans(withMemo())).toBe(expected);
-    expect(storage.requests.filter((each) => each.startsWith('get'))).toHaveLength(7);
+    const reads = storage.requests.filter((each) => each.startsWith('get'));
+    // Among 900 random ids, one can look like a retraction, which is never taken from an index.
+    const olderIds = (await listIds((id) => !isIndexId(id))).slice(0, -4);
+    expect(reads).toHaveLength(7 + olderIds.filter(isRetractionId).length);
     // These are the only names that release 0.3 accepts.
     for (const name of storage.objects.keys())
       if (name.includes('/0-index/')) expect(name).toMatch(/z-(15|60|360|1440)-[0-9a-f]{8}$/);
