@@ -14,12 +14,12 @@ import { installFakeSsh } from '../e2e/support/hosts/fake-ssh.ts';
 import { type SingleHost, startSingleHost } from '../e2e/support/hosts/single-host.ts';
 
 const folder = temporaryFolder();
-const PAGE = readFileSync(path.resolve(import.meta.dirname, '../../docs/getting-started.md'), 'utf8');
+const PAGE = readFileSync(path.resolve(import.meta.dirname, '../../docs/stores/create-bucket.md'), 'utf8');
 const BLOCKS = Array.from(PAGE.matchAll(/```sh\n([^`]*)```/g), ([, block]) => block!);
 
 await describeWith(
   Promise.all([requireEtcd(), requireMinio(), provideTool('mc')]),
-  '"Getting started" on an empty MinIO',
+  '"Create a bucket" on an empty MinIO',
   ([tools, minioProgram, mc]) => {
     let minio: MinioServer;
     let cp1: SingleHost;
