@@ -2,13 +2,12 @@ import { type components } from '@etcd-kloset/client';
 import { type ServiceName } from '@etcd-kloset/platform';
 import { describeWith, needs, requireEtcd, requireRedis, TcpProxy } from '@etcd-kloset/testing';
 import { DAY_MS } from '@etcd-kloset/timing';
-import { buildEarlierRelease } from '../compat/support/earlier-release.ts';
+import { buildEarlierRelease, PREVIOUS_RELEASE } from '../compat/support/earlier-release.ts';
 import { Installation, MINUTE_MS, WORKERS } from '../e2e/support/monitoring/installation.ts';
 import { CHANNELS, formatTitle } from '../e2e/support/monitoring/receivers.ts';
 import { ServiceKeys } from '../e2e/support/monitoring/service-keys.ts';
 
-/** Version 0.5.0. */
-const release = await buildEarlierRelease('3a99fa94f');
+const release = await buildEarlierRelease(PREVIOUS_RELEASE);
 const SERVICES: readonly ServiceName[] = ['api', ...WORKERS, 'follower', 'store-keeper'];
 const [FAILED, RECOVERED] = [
   formatTitle('critical', 'Backup failed'),

@@ -22,7 +22,7 @@ import { runJson } from '../e2e/support/command.ts';
 import { type ApiAddress, backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
 import { ServiceProcess } from '../e2e/support/services/service-process.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
-import { buildEarlierRelease, PREVIOUS_RELEASE } from './support/earlier-release.ts';
+import { buildEarlierRelease, RELEASE_0_4 } from './support/earlier-release.ts';
 import { schemalessCrd } from './support/schemaless-crd.ts';
 import { expectTranscript } from '../e2e/support/transcript.ts';
 
@@ -139,7 +139,7 @@ await describeWith(
           },
         }),
       );
-      oldRelease = await buildEarlierRelease(PREVIOUS_RELEASE);
+      oldRelease = await buildEarlierRelease(RELEASE_0_4);
       await system.runAll(['api', 'snapshot-worker', 'chunk-worker', 'storage-writer', 'drill-worker']);
     });
     afterAll(async () => {

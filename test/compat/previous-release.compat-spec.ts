@@ -5,18 +5,22 @@ import path from 'node:path';
 import { type EtcdClient, EtcdCluster, needs, run, temporaryFolder } from '@etcd-kloset/testing';
 import { runCommand, runJson } from '../e2e/support/command.ts';
 import { eventually } from '../e2e/support/eventually.ts';
-import { buildEarlierRelease, PREVIOUS_RELEASE } from './support/earlier-release.ts';
+import { buildEarlierRelease, PREVIOUS_RELEASE, RELEASE_0_4 } from './support/earlier-release.ts';
 
-const release = await buildEarlierRelease(PREVIOUS_RELEASE);
-const suite = needs({ description: 'the full Git history', isMet: release !== undefined }).describe;
+const releases = {
+  '0.4.0': await buildEarlierRelease(RELEASE_0_4),
+  '0.5.0': await buildEarlierRelease(PREVIOUS_RELEASE),
+};
+const suite = needs({ description: 'the full Git history', isMet: releases['0.4.0'] !== undefined }).describe;
 const parent = temporaryFolder();
 
 interface Snapshot {
   readonly snapshot: string;
 }
 
-suite('a store that release 0.4.0 has created', () => {
-  const program = path.join(release ?? '', 'apps/cli/src/main.ts');
+suite('a store that an earlier release has created', () => {
+  const RELEASES = ['0.4.0', '0.5.0'] as const;
+  let program: string;
   let etcd: EtcdCluster;
   let client: EtcdClient;
   let folder: string;
@@ -38,7 +42,7 @@ suite('a store that release 0.4.0 has created', () => {
     return (await version<Snapshot>('backup', ...words)).snapshot;
   }
 
-  /** Stores a write with the follower of 0.4.0, and returns its revision. */
+  /** Stores a write with the follower of the earlier release, and returns its revision. */
   async function followWrite(marker: string): Promise<number> {
     const revision = Number(await client.put('/marker', marker));
     const follower = spawn(process.execPath, [program, 'follow', '--interval', '1s'], {
@@ -58,7 +62,8 @@ suite('a store that release 0.4.0 has created', () => {
     return revision;
   }
 
-  beforeEach(async () => {
+  async function createStore(release: keyof typeof releases): Promise<void> {
+    program = path.join(releases[release]!, 'apps/cli/src/main.ts');
     etcd = await EtcdCluster.start();
     client = await etcd.createClient();
     for (let key = 0; key < 20; key++) await client.put(`/data/${key}`, 'value');
@@ -69,45 +74,54 @@ suite('a store that release 0.4.0 has created', () => {
     env['ETCD_KLOSET_KEY_FILE'] = keyFile;
     await previous('keys', 'maintenance', maintenanceKey().replace('key-file', 'output'));
     env = { ...env, ETCD_KLOSET_CLUSTER: 'prod', ETCDCTL_ENDPOINTS: etcd.endpoints.join() };
-  });
+  }
   afterEach(() => etcd.stop());
 
-  it('keeps every restore point that 0.4.0 promised, and what it has forgotten stays forgotten', async () => {
-    await previous('policy', 'set', '--keep-last', '2', '--yes');
-    const pinned = await backUp(previous, 'pinned');
-    await previous('pin', pinned);
-    const forgotten = await backUp(previous, 'forgotten');
-    await backUp(previous, 'base');
-    const revision = await followWrite('in the change log');
-    for (const marker of ['next to last', 'last']) await backUp(previous, marker);
-    await previous('forget', maintenanceKey());
-    const [ids, ranges] = [await listIds(previous), await previous<object[]>('restore-points')];
-    expect(ids).not.toContain(forgotten);
+  it.each(RELEASES)(
+    'keeps every restore point that %s promised, and what it has forgotten stays forgotten',
+    async (release) => {
+      await createStore(release);
+      await previous('policy', 'set', '--keep-last', '2', '--yes');
+      const pinned = await backUp(previous, 'pinned');
+      await previous('pin', pinned);
+      const forgotten = await backUp(previous, 'forgotten');
+      await backUp(previous, 'base');
+      const revision = await followWrite('in the change log');
+      for (const marker of ['next to last', 'last']) await backUp(previous, marker);
+      await previous('forget', maintenanceKey());
+      const [ids, ranges] = [await listIds(previous), await previous<object[]>('restore-points')];
+      expect(ids).not.toContain(forgotten);
 
-    await current('forget', '--prune', maintenanceKey());
-    expect(await listIds(current)).toEqual(ids);
-    expect(await current('restore-points')).toMatchObject(ranges);
-    expect(await readMarker(current, pinned)).toContain('pinned');
-    expect(await readMarker(current, 'latest', `--revision=${revision}`)).toContain('in the change log');
-    await current('check', '--read-data');
-    await current('status');
-  });
+      await current('forget', '--prune', maintenanceKey());
+      expect(await listIds(current)).toEqual(ids);
+      expect(await current('restore-points')).toMatchObject(ranges);
+      expect(await readMarker(current, pinned)).toContain('pinned');
+      expect(await readMarker(current, 'latest', `--revision=${revision}`)).toContain('in the change log');
+      await current('check', '--read-data');
+      await current('status');
+    },
+  );
 
-  it('holds the snapshots from before a data loss until either version has confirmed it', async () => {
-    const ids = [await backUp(previous, 'first'), await backUp(previous, 'before the loss')];
-    await etcd.etcdctl(['del', '--prefix', '/data/']);
-    ids.push(await backUp(previous, 'after the loss'));
-    const forget = ['forget', '--keep-last', '1', maintenanceKey()];
-    await expect(previous(...forget)).rejects.toThrow(/has 1 key/);
+  it.each(RELEASES)(
+    'holds the snapshots from before a data loss until %s has confirmed it',
+    async (release) => {
+      await createStore(release);
+      const ids = [await backUp(previous, 'first'), await backUp(previous, 'before the loss')];
+      await etcd.etcdctl(['del', '--prefix', '/data/']);
+      ids.push(await backUp(previous, 'after the loss'));
+      const forget = ['forget', '--keep-last', '1', maintenanceKey()];
+      await expect(previous(...forget)).rejects.toThrow(/has 1 key/);
 
-    expect(await runCommand([...forget, '--prune'], env)).toMatchObject({ code: 1 });
-    expect(await listIds(current)).toEqual(ids);
-    await previous(...forget, '--accept');
-    await current(...forget, '--prune');
-    await current('status');
-  });
+      expect(await runCommand([...forget, '--prune'], env)).toMatchObject({ code: 1 });
+      expect(await listIds(current)).toEqual(ids);
+      await previous(...forget, '--accept');
+      await current(...forget, '--prune');
+      await current('status');
+    },
+  );
 
-  it('gets backups and restores from both versions, and the prune of 0.4.0 deletes nothing', async () => {
+  it.each(RELEASES)('gets backups and restores from both %s and this version', async (release) => {
+    await createStore(release);
     await backUp(previous, 'before the upgrade');
     const requested = await backUp(current, 'requested', '--keep-for', '30d');
     const revision = await followWrite('in the change log');
@@ -119,7 +133,14 @@ suite('a store that release 0.4.0 has created', () => {
     }
     await previous('restore', requested, '--output', path.join(folder, 'restored.db'));
     await previous('check', '--read-data');
+  });
 
+  it('loses nothing to the prune of 0.4.0 once this version has stored a requested backup', async () => {
+    await createStore('0.4.0');
+    await backUp(previous, 'before the upgrade');
+    await backUp(current, 'requested', '--keep-for', '30d');
+    await followWrite('in the change log');
+    await backUp(previous, 'after the upgrade');
     const listData = (): string[] =>
       readdirSync(path.join(folder, 'store'), { recursive: true, encoding: 'utf8' }).filter((name) =>
         /^followed\/|\/(snapshots|chunks|tables)\//.test(name),
@@ -135,6 +156,7 @@ suite('a store that release 0.4.0 has created', () => {
   });
 
   it('lists a requested backup again after the retention of 0.4.0 has forgotten it', async () => {
+    await createStore('0.4.0');
     const requested = await backUp(current, 'requested', '--keep-for', '30d');
     const newest = await backUp(previous, 'newest');
     await previous('forget', '--keep-last', '1', maintenanceKey());

@@ -1,9 +1,9 @@
 import path from 'node:path';
 import { EtcdCluster, MinioServer, needs, requireMinio, run, temporaryFolder } from '@etcd-kloset/testing';
 import { runCommand, runJson } from '../e2e/support/command.ts';
-import { buildEarlierRelease, PREVIOUS_RELEASE } from './support/earlier-release.ts';
+import { buildEarlierRelease, RELEASE_0_4 } from './support/earlier-release.ts';
 
-const release = await buildEarlierRelease(PREVIOUS_RELEASE);
+const release = await buildEarlierRelease(RELEASE_0_4);
 const suite = needs({ description: 'the full Git history', isMet: release !== undefined }).describe;
 const keyFile = path.join(temporaryFolder(), 'owner.key');
 

@@ -15,7 +15,7 @@ const WORKERS = ['snapshot-worker', 'chunk-worker', 'storage-writer'] as const;
 const release = await buildEarlierRelease(PREVIOUS_RELEASE);
 const suite = needs({ description: 'the full Git history', isMet: release !== undefined }).describe;
 
-suite('the services of 0.4.0 and of this version, with queued jobs', () => {
+suite('the services of the previous release and of this version, with queued jobs', () => {
   let cluster: EtcdCluster;
   let system: TestSystem;
 

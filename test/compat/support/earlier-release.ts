@@ -4,8 +4,10 @@ import { run } from '@etcd-kloset/testing';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
-/** The commit of release 0.4.0, the only one that may run beside this version. */
-export const PREVIOUS_RELEASE = 'b50e8edfe';
+/** The commit of release 0.5.0. */
+export const PREVIOUS_RELEASE = '3a99fa94f';
+/** The commit of release 0.4.0, the oldest one that may run beside this version. */
+export const RELEASE_0_4 = 'b50e8edfe';
 
 /**
  * Builds the services of an earlier commit with that commit's build scripts and the currently installed
