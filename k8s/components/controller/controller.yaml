@@ -788,7 +788,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: controller
-          image: etcd-kloset/controller:0.5.0
+          image: etcd-kloset/controller:0.6.0
           ports:
             - { name: ops, containerPort: 9464 }
           securityContext:

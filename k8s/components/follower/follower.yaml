@@ -55,7 +55,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: follower
-          image: etcd-kloset/follower:0.5.0
+          image: etcd-kloset/follower:0.6.0
           ports:
             - { name: ops, containerPort: 9464 }
           env:

@@ -20,4 +20,4 @@ patches:
                       - { name: ETCD_KLOSET_CLUSTER, value: prod }
                       - { name: ETCDCTL_ENDPOINTS, value: 'https://etcd.example.internal:2379' }
 images:
-  - { name: etcd-kloset/cli, newName: registry.example.net/etcd-kloset, newTag: 0.5.0 }
+  - { name: etcd-kloset/cli, newName: registry.example.net/etcd-kloset, newTag: 0.6.0 }
