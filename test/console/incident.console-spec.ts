@@ -69,7 +69,7 @@ await describeWith(requirePrograms(), 'the console after a data loss', (programs
       .getByRole('table', { name: 'Fleet' })
       .getByRole('row', { name: /^shop since .* [1-9]$/ })
       .waitFor();
-    await page.getByRole('img', { name: 'an incident began' }).first().waitFor();
+    await page.getByRole('img', { name: 'a problem began' }).first().waitFor();
     await page.getByRole('cell', { name: 'cluster: registered' }).waitFor();
     await page.getByRole('textbox', { name: 'Access by' }).fill('another user');
     await page.getByRole('cell', { name: 'cluster: registered' }).waitFor({ state: 'detached' });

@@ -35,7 +35,7 @@ await describeWith(requireEtcd(), 'the audit trail', () => {
       ['owner', 'restore', 'snapshot file'],
       ['owner', 'keys', 'issued a writer key'],
     ]);
-    expect((await program.run(audit)).stdout).toMatch(/incidents +unknown\n/);
+    expect((await program.run(audit)).stdout).toMatch(/problems +unknown\n/);
     expect((await program.run([...audit, '--csv'])).stdout).toMatch(/^cluster,type,.*\nprod,rpo,/);
   });
 

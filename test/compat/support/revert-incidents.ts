@@ -320,7 +320,7 @@ export const INCIDENTS: readonly Incident[] = [
         await bed.run(...command().filter((word) => word !== '--delete-created'), '--yes'),
       ).toMatchObject({
         code: 5,
-        stdout: expect.stringContaining("Helm still has the incident's revision") as string,
+        stdout: expect.stringContaining("Helm still has the mistake's revision") as string,
       });
       expect(await kubectl('get configmap page-0 -o name')).toBe('configmap/page-0\n');
       await revert(0);

@@ -68,6 +68,6 @@ export function createJournalRecorder(
     return clusterByName(store, ring, name);
   };
   const warn = (reason: string): void =>
-    log.warn('An incident could not be written to the journal.', { reason });
+    log.warn('A problem could not be written to the journal.', { reason });
   return (changes) => recordIncidentChanges(changes, { actor: 'the services', openCluster, warn });
 }

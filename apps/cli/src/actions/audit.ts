@@ -51,7 +51,7 @@ export const printAuditReport: Action<typeof auditOptions> = async (invocation) 
 
 function formatFleetTable(audits: readonly ClusterAudit[]): string {
   return formatTable(
-    ['CLUSTER', 'RPO MET', 'LONGEST GAP', 'TEST RESTORES', 'INCIDENTS'].map((title) => ({ title })),
+    ['CLUSTER', 'RPO MET', 'LONGEST GAP', 'TEST RESTORES', 'PROBLEMS'].map((title) => ({ title })),
     audits.map(
       ({ cluster, countedFrom, to, rpo, longestGap, testRestores, incidents, incidentsRecordedSince }) =>
         countedFrom === to
@@ -108,7 +108,7 @@ function formatAudit(audit: ClusterAudit): string {
       ],
       ['locks', formatShares({ locked: locks.lockedSeconds, unknown: locks.unknownSeconds })],
       ['test restores', formatList(testRestores)],
-      ['incidents', formatList(incidents, audit.incidentsRecordedSince)],
+      ['problems', formatList(incidents, audit.incidentsRecordedSince)],
       ['access', formatList(access, audit.accessRecordedSince)],
     ]),
   ].join('\n');

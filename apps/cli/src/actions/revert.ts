@@ -148,7 +148,10 @@ function parseIncident({
     throw new UsageError('--since must be before --until.');
   if (text === undefined) return undefined;
   if ((since ?? until) !== undefined)
-    throw new UsageError('An incident cannot be combined with --since or --until.', 'Give one of them.');
+    throw new UsageError(
+      "An alert's id or a revision range cannot be combined with --since or --until.",
+      'Give one of them.',
+    );
   const [, from, to] = /^(\d{1,15})\.\.(\d{1,15})$/.exec(text) ?? [];
   if (Number(from) < Number(to)) return { from: Number(from), to: Number(to) };
   if (from !== undefined) throw new UsageError(`In the range ${text}, FROM must be lower than TO.`);
@@ -243,7 +246,7 @@ function listExclusionWarnings({ from, to }: Period, { excluded = [] }: Incident
   return excluded.length === 0
     ? []
     : [
-        `these objects stay deleted, because they were created after the incident began or a revert has deleted them: ${names}. To restore one, give the range ${from}..${to} with --by deletions and --name`,
+        `these objects stay deleted, because they were created after the deletions began or a revert has deleted them: ${names}. To restore one, give the range ${from}..${to} with --by deletions and --name`,
       ];
 }
 

@@ -27,7 +27,7 @@ export const auditOptions = {
 
 export const audit = defineCommand({
   name: 'audit',
-  about: 'report the RPO, test restores, locks, incidents and access of a period',
+  about: 'report the RPO, test restores, locks, problems and access of a period',
   details:
     'The report needs only a writer key and read access. It says "unknown" where the store has no evidence. The exit code is 1 if a part of the evidence is unreadable, but not for a missed RPO.',
   arguments: [],

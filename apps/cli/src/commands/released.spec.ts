@@ -22,6 +22,9 @@ const MADE_REPEATABLE = [
 /** Forms whose first argument was required in a release, and is optional today. */
 const MADE_OPTIONAL = ['restore SNAPSHOT', 'restore SNAPSHOT [PREFIX]'];
 
+/** Forms whose argument has another name in today's help. Nobody types that name. */
+const RENAMED_ARGUMENTS = [{ released: 'revert [INCIDENT]', current: 'revert [CHANGE]' }];
+
 /** Users' scripts and systemd units rely on these names. */
 it('the command line has every command, argument, flag and variable that was released', () => {
   const lines = allCommands.flatMap(({ name, arguments: given, options }) => [
@@ -40,5 +43,8 @@ it('the command line has every command, argument, flag and variable that was rel
   ]);
   lines.push(...MADE_REPEATABLE.filter((line) => lines.includes(line.replace('VALUE', 'VALUE …'))));
   lines.push(...MADE_OPTIONAL.filter((line) => lines.includes(line.replace('SNAPSHOT', '[SNAPSHOT]'))));
+  lines.push(
+    ...RENAMED_ARGUMENTS.flatMap(({ released, current }) => (lines.includes(current) ? released : [])),
+  );
   expect(compareWithReleased('command-line', lines)).toEqual({ gone: [], toBeAdded: [] });
 });

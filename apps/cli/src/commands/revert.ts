@@ -41,8 +41,8 @@ export const revertOptions = {
     undefined,
     { narrows: true, commandLineOnly: true },
   ),
-  overwriteConflicts: confirmationFlag('also revert what was changed again after the incident'),
-  deleteCreated: confirmationFlag('delete the objects that the incident created'),
+  overwriteConflicts: confirmationFlag('also revert what was changed again after the mistake'),
+  deleteCreated: confirmationFlag('delete the objects that the mistake created'),
   ...manifestOptions,
   dryRun: flagOption('only show the plan'),
   diff: flagOption('show the full differences in the plan, without secret values', { commandLineOnly: true }),
@@ -73,7 +73,7 @@ export const revertOptions = {
 export const revert = defineCommand({
   name: 'revert',
   about: 'reverse a mistake in a live Kubernetes cluster, and keep what happened afterwards',
-  details: `Without an incident or --since, it lists the changes in the last hour of the backup, each with the command
+  details: `Without CHANGE or --since, it lists the changes in the last hour of the backup, each with the command
 that reverts it. The selectors narrow the list too.
 
 Deleted objects return, and changed fields get their old values. It shows its plan, asks for confirmation,
@@ -82,7 +82,7 @@ it reads the objects again. The exit code is 5 if one differs from the plan or c
 would not be with --dry-run. Needs the owner key.`,
   arguments: [
     {
-      name: '[INCIDENT]',
+      name: '[CHANGE]',
       about: 'the id that an alert prints, or the revisions after FROM up to TO, as FROM..TO',
       completes: 'nothing',
     },

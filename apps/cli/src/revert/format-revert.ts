@@ -137,7 +137,7 @@ export function formatPlan(revert: Revert): string {
       .flatMap((step) => {
         const [detail = '', ...more] =
           step.action === 'keep'
-            ? ['created by the incident; --delete-created deletes it']
+            ? ['created by the mistake; --delete-created deletes it']
             : describeStep(step, plan);
         return [
           [ACTIONS[step.action], formatObjectName(step.change.place), detail],
@@ -149,7 +149,7 @@ export function formatPlan(revert: Revert): string {
     ({ action, problems }) => action === 'none' && problems.length === 0,
   ).length;
   return [
-    `  incident  the ${period.deletions === undefined ? 'changes' : 'deletions'} in revisions ${period.from}..${period.to}, from ${formatTime(period.start.toISOString())} until ${formatTime(period.findWriteTime(period.to).toISOString())}`,
+    `  mistake   the ${period.deletions === undefined ? 'changes' : 'deletions'} in revisions ${period.from}..${period.to}, from ${formatTime(period.start.toISOString())} until ${formatTime(period.findWriteTime(period.to).toISOString())}`,
     `  cluster   ${api.server}, context ${api.context}`,
     ...(rows.length === 0
       ? []

@@ -10,7 +10,7 @@ const WEEKDAYS = ['Mo', 'Tu', 'We', 'Th', 'Fr', 'Sa', 'Su'];
 export function CalendarLegend() {
   return (
     <div className="calendar-legend small">
-      {Object.entries({ ...LABELS, incident: 'An incident began' }).map(([kind, label]) => (
+      {Object.entries({ ...LABELS, incident: 'A problem began' }).map(([kind, label]) => (
         <span key={kind}>
           <span className={`day ${kind}`} /> {label}
         </span>
@@ -36,7 +36,7 @@ export function Calendar({ days, incidents }: Pick<ClusterAudit, 'days' | 'incid
             ))}
             {daysOfMonth.map(({ day, rpo, missedSeconds, backups }) => {
               const hasIncident = incidentDays.has(day);
-              const label = `${day}: ${LABELS[rpo]}${rpo === 'missed' ? ` for ${formatDuration(missedSeconds)}` : ''}, ${formatCountWithNoun(backups, 'known backup')}${hasIncident ? ', an incident began' : ''}`;
+              const label = `${day}: ${LABELS[rpo]}${rpo === 'missed' ? ` for ${formatDuration(missedSeconds)}` : ''}, ${formatCountWithNoun(backups, 'known backup')}${hasIncident ? ', a problem began' : ''}`;
               return (
                 <span
                   key={day}

@@ -67,9 +67,9 @@ export const ClusterReport = memo(function ClusterReport({ audit, user }: Cluste
         }))}
       />
       <Records
-        title="Incidents"
+        title="Problems"
         note={describeCoverage(audit.incidentsRecordedSince)}
-        columns={['Began', 'Incident', 'Cause']}
+        columns={['Began', 'Problem', 'Cause']}
         rows={audit.incidents.map(({ since, endedAt, title, severity, cause }) => ({
           time: since,
           subject: (

@@ -15,7 +15,7 @@ export function FleetTable({ audits }: { readonly audits: readonly ClusterAudit[
           <th>RPO met</th>
           <th className="mantine-visible-from-sm">Longest gap</th>
           <th>Test restores</th>
-          <th>Incidents</th>
+          <th>Problems</th>
         </tr>
       </thead>
       <tbody>

@@ -243,7 +243,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           />
           <NativeSelect
             label="Retention"
-            description="The store’s configuration defines the policies."
+            description="The store’s configuration defines the retention policies."
             data={[
               { value: '-1', label: `${formatRetentionRules(store?.retention)} (default)` },
               ...retentionPolicies.map(({ rules }, index) => ({

@@ -56,8 +56,9 @@ export function SetupCommand({ stores }: { readonly stores: readonly Store[] }) 
               <>
                 <Title order={2}>IAM policy</Title>
                 <Text size="sm">
-                  First create an access key with this policy, which cannot change another cluster's backups.
-                  ACCESS_KEY_FILE is its credentials file. Your workstation can use the same access key.
+                  First create an access key with this IAM policy, which cannot change another cluster's
+                  backups. ACCESS_KEY_FILE is its credentials file. Your workstation can use the same access
+                  key.
                 </Text>
                 <Command text={data.policy} label="IAM policy" />
               </>

@@ -37,7 +37,8 @@ export function mayExceedPolicy({ hosts, protection, cluster }: Plan, writesOuts
 export function checkIsolation({ survey, cluster }: Plan, probe: Probe | undefined): SetupCheck[] {
   if (!isSharedStore(survey, cluster)) return [];
   if (probe === undefined) {
-    const remedy = 'Only S3 has a policy for one cluster. Elsewhere, give each cluster a store of its own.';
+    const remedy =
+      'Only S3 has an IAM policy for one cluster. Elsewhere, give each cluster a store of its own.';
     return [{ name: NAME, status: 'warning', detail: `it is not tested whether ${RISK}`, remedy }];
   }
   if (probe.answer === 'no')
@@ -51,7 +52,7 @@ export function checkIsolation({ survey, cluster }: Plan, probe: Probe | undefin
       status: 'warning',
       detail,
       remedy:
-        'Give the hosts credentials of their own, with the policy that `setup --print-policy` prints for this cluster.',
+        'Give the hosts credentials of their own, with the IAM policy that `setup --print-policy` prints for this cluster.',
     },
   ];
 }

@@ -43,7 +43,7 @@ async function requireConsentToDelete({ options, report, ask }: Session, plan: P
   const hostS3Policy = buildHostS3Policy(plan);
   if (hostS3Policy === undefined) throw deletionNotAgreedError();
   throw deletionNotAgreedError(
-    'Otherwise create an access key with this policy, and give its file to --host-credentials:',
+    'Otherwise create an access key with this IAM policy, and give its file to --host-credentials:',
     formatPolicy(hostS3Policy),
   );
 }

@@ -35,7 +35,7 @@ export async function rethrowWithPolicy(session: Session, address: string, error
     const { policy, assumptions } = await proposePolicy(session, address, keys);
     assumptions.forEach(session.report.warn);
     session.report.adviseOnFailure(
-      () => `No host was changed. The credentials need this policy:\n${formatPolicy(policy)}`,
+      () => `No host was changed. The credentials need this IAM policy:\n${formatPolicy(policy)}`,
     );
   }
   throw error;
@@ -84,14 +84,14 @@ async function proposePolicy(
     assumptions: [
       scope === undefined &&
         (options.cluster ?? keys) !== undefined &&
-        'the policy covers the whole store; for one cluster of an existing store, give both --cluster and --key-file',
+        'the IAM policy covers the whole store; for one cluster of an existing store, give both --cluster and --key-file',
       hasObjectLock.answer === 'unknown' &&
-        `the policy assumes that the bucket has Object Lock; otherwise remove its Delete actions (${hasObjectLock.reason})`,
+        `the IAM policy assumes that the bucket has Object Lock; otherwise remove its Delete actions (${hasObjectLock.reason})`,
       limitsLocks &&
         (findParameter(address, 'lock') ?? bucket.defaultLock) === undefined &&
-        `the policy assumes a lock period of ${DEFAULT_LOCK.days} days; for a longer one, add it to the address, such as &lock=compliance:90d`,
+        `the IAM policy assumes a lock period of ${DEFAULT_LOCK.days} days; for a longer one, add it to the address, such as &lock=compliance:90d`,
       usesCustomerKey.answer === 'unknown' &&
-        `the policy assumes that the bucket has no default KMS key; otherwise add &sse=aws:kms&kms-key=ARN to the address (${usesCustomerKey.reason})`,
+        `the IAM policy assumes that the bucket has no default KMS key; otherwise add &sse=aws:kms&kms-key=ARN to the address (${usesCustomerKey.reason})`,
     ].filter((each) => each !== false),
   };
 }

@@ -26,7 +26,7 @@ it("blames the hosts' policy for a denied request, but not for an untrusted cert
     }).catch((error: unknown) => error);
   const [denied, untrusted] = [await probe(certificates.ca), await probe(certificates.stranger.ca)];
   server.close();
-  expect(denied).toMatchObject({ advice: expect.stringContaining('Correct their policy') as string });
+  expect(denied).toMatchObject({ advice: expect.stringContaining('Correct their permissions') as string });
   expect(untrusted).toMatchObject({
     message: expect.stringMatching(/^Could not .* certificate is not trusted/) as string,
     advice: expect.stringMatching(/ca-file in the address, and check the endpoint\.$/) as string,

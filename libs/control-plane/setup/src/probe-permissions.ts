@@ -143,7 +143,7 @@ export async function requireBackupPermissions(address: string, options: ProbeOp
       'setup.no-credentials',
       `the hosts' credentials cannot store backups: ${error.message}`,
       {
-        advice: `${error.advice ?? ''} Correct their policy, or give others with --host-credentials.`,
+        advice: `${error.advice ?? ''} Correct their permissions, or give other credentials with --host-credentials.`,
       },
     );
   }

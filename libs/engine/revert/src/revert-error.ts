@@ -9,9 +9,9 @@ type RevertErrorCode =
   | 'revert.refused'
   /** The kubeconfig does not lead to the cluster that was backed up, or that cannot be confirmed. */
   | 'revert.other-cluster'
-  /** The backup does not have the state before the incident, or the state after it. */
+  /** The backup does not have the state before the mistake, or the state after it. */
   | 'revert.not-stored'
-  /** The incident changed none of the selected objects. */
+  /** The mistake changed none of the selected objects. */
   | 'revert.nothing'
   /** An object cannot be written until another one has been restored. */
   | 'revert.waiting'

@@ -62,7 +62,7 @@ export const clusterAuditSchema = z.object({
   ),
   incidentsRecordedSince: time
     .nullable()
-    .describe('Incidents before this time are unknown. Null if no monitor recorded any part of the period.'),
+    .describe('Problems before this time are unknown. Null if no monitor recorded any part of the period.'),
   incidents: z.array(
     z.object({
       code: z.string(),
@@ -70,7 +70,7 @@ export const clusterAuditSchema = z.object({
       severity: z.string(),
       cause: z.string(),
       since: time,
-      endedAt: time.nullable().describe('Null if the incident is open, or if its end was not recorded.'),
+      endedAt: time.nullable().describe('Null if the problem is open, or if its end was not recorded.'),
     }),
   ),
   accessRecordedSince: time

@@ -71,7 +71,7 @@ export async function recordIncidentChanges<Change extends IncidentChange>(
       };
     }),
   );
-  if (errors.length > 0) warn(`an incident is not in the audit trail yet: ${describeError(errors[0])}`);
+  if (errors.length > 0) warn(`a problem is not in the audit trail yet: ${describeError(errors[0])}`);
   return remaining.filter(({ data }) => data.clusters.length > 0);
 }
 

@@ -81,7 +81,7 @@ export interface paths {
     };
     /**
      * Get the audit report of a period
-     * @description For each cluster: how long the RPO was met, the longest gap, test restores, lock coverage, incidents and access.
+     * @description For each cluster: how long the RPO was met, the longest gap, test restores, lock coverage, problems and access.
      *
      *     Any API key is sufficient.
      */
@@ -1800,14 +1800,14 @@ export interface components {
       incidents: {
         cause: string;
         code: string;
-        /** @description Null if the incident is open, or if its end was not recorded. */
+        /** @description Null if the problem is open, or if its end was not recorded. */
         endedAt: string | null;
         severity: string;
         /** Format: date-time */
         since: string;
         title: string;
       }[];
-      /** @description Incidents before this time are unknown. Null if no monitor recorded any part of the period. */
+      /** @description Problems before this time are unknown. Null if no monitor recorded any part of the period. */
       incidentsRecordedSince: string | null;
       locks: {
         failedExtensions: number;

@@ -38,7 +38,7 @@ export const readAuditReport = defineRoute({
   path: '/v1/audit',
   summary: 'Get the audit report of a period',
   description:
-    'For each cluster: how long the RPO was met, the longest gap, test restores, lock coverage, incidents and access.',
+    'For each cluster: how long the RPO was met, the longest gap, test restores, lock coverage, problems and access.',
   query: z.strictObject({ ...reportQuery, ...pageQuery, limit: integerQuerySchema(1, 100, 10) }),
   answers: {
     200: {

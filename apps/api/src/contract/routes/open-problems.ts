@@ -134,7 +134,7 @@ export const reportProblems = defineRoute({
   description:
     'A problem that the new report omits is resolved. A report that is not renewed expires after a week.',
   role: 'operator',
-  audit: { exempt: 'The controller repeats it every minute, and its problems are recorded as incidents.' },
+  audit: { exempt: 'The controller repeats it every minute, and the audit trail records its problems.' },
   params: z.object({
     source: z
       .string()

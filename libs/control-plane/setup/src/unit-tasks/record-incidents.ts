@@ -22,7 +22,7 @@ export function createJournalRecorder(context: UnitContext, { problems }: Proble
       if (!isKlosetError(error)) throw error;
       // A machine that maintains a whole store names no cluster. The clusters' monitors record its stored failures.
       if (error.code === 'usage') return [];
-      warn(`an incident is not in the audit trail yet: ${error.message}`);
+      warn(`a problem is not in the audit trail yet: ${error.message}`);
       return changes;
     }
   };

@@ -155,7 +155,7 @@ describe("an alert's incident", () => {
     async (id) => {
       await expect(resolve([segment(10, [1, 2])], id)).rejects.toMatchObject({
         code: 'revert.not-stored',
-        message: expect.stringContaining(`has no incident ${id}`) as string,
+        message: expect.stringContaining(`has no mass deletion ${id}`) as string,
         advice: expect.stringContaining('Check --cluster') as string,
       });
     },

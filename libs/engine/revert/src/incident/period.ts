@@ -112,10 +112,14 @@ export async function resolveDeletionIncident(
   // Revisions that were received late are dated by their segment, which may be after the end of the deletion.
   const period = timeline.toPeriod(from, Math.max(to, deletion?.lastRevision ?? 0));
   if (period.to <= from || +timeline.findWriteTime(period.to) < sinceMs)
-    throw new RevertError('revert.not-stored', `the current timeline of this cluster has no incident ${id}`, {
-      advice:
-        'Check --cluster and --store. Without an argument, `etcd-kloset revert` lists the recent changes.',
-    });
+    throw new RevertError(
+      'revert.not-stored',
+      `the current timeline of this cluster has no mass deletion ${id}`,
+      {
+        advice:
+          'Check --cluster and --store. Without an argument, `etcd-kloset revert` lists the recent changes.',
+      },
+    );
   const includesNamespace = (name: string): boolean => !isIgnoredNamespace(name, policy.ignoreNamespaces);
   const uidsDeletedByReverts = await readUidsDeletedByReverts(cluster, period.start);
   return { ...period, deletions: { includesNamespace, uidsDeletedByReverts } };

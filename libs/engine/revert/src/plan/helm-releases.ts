@@ -38,8 +38,8 @@ export async function keepHelmReleasesConsistent(
       .filter((step) => step === undefined || step.action === 'keep' || step.problems.length > 0);
     if (remaining.length === 0) continue;
     const problem = remaining.every((step) => step?.action === 'keep')
-      ? `Helm still has the incident's revision of the release ${release}. --delete-created removes it.`
-      : `The release ${release} was deployed again after the incident, so Helm's records stay.`;
+      ? `Helm still has the mistake's revision of the release ${release}. --delete-created removes it.`
+      : `The release ${release} was deployed again after the mistake, so Helm's records stay.`;
     // No option removes a record from outside the incident, so the advice of the other steps would not help then.
     const blockedSteps = remaining.includes(undefined) ? openSteps : openSteps.filter(isWrite);
     for (const step of blockedSteps) replacements.set(step, skipStep(step, problem));

@@ -52,7 +52,7 @@ describe('an object that the incident created', () => {
   it('is a conflict if it was changed since', () => {
     expect(summarize(created, widget(2), DELETE)).toEqual([
       'none',
-      'It was changed after the incident. --overwrite-conflicts deletes it.',
+      'It was changed after the mistake. --overwrite-conflicts deletes it.',
     ]);
     expect(summarize(created, widget(2), { ...DELETE, ...OVERWRITE })).toEqual(['delete']);
   });
@@ -143,7 +143,7 @@ describe('an object that the incident changed', () => {
   const changed = toEdit(widget(1), widget(2));
 
   it('is not created again after a later deletion', () => {
-    expect(summarize(changed, undefined)).toEqual(['none', 'It was deleted after the incident.']);
+    expect(summarize(changed, undefined)).toEqual(['none', 'It was deleted after the mistake.']);
   });
 
   it('is reverted although it was created again since', () => {

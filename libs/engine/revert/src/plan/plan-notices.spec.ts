@@ -236,7 +236,7 @@ describe("Helm's records of a reverted upgrade", () => {
   const live = [record('v1', 'superseded'), record('v2', 'deployed')];
   const changes = [toEdit(record('v1', 'deployed'), live[0]!), toChange('created', live[1]!)];
   const DELETE = { deleteCreated: true, revisionBefore: 5 };
-  const stay = "The release api was deployed again after the incident, so Helm's records stay.";
+  const stay = "The release api was deployed again after the mistake, so Helm's records stay.";
 
   it('are reverted together, whatever older records and other releases exist', async () => {
     const others = [record('v0', 'superseded', '5'), record('web', 'deployed', '9', 'web')];
@@ -245,7 +245,7 @@ describe("Helm's records of a reverted upgrade", () => {
 
   it("stay while the incident's record does", async () => {
     expect(listSteps(await plan(changes, live))).toEqual([
-      "none v1: Helm still has the incident's revision of the release api. --delete-created removes it.",
+      "none v1: Helm still has the mistake's revision of the release api. --delete-created removes it.",
       'keep v2',
     ]);
   });
@@ -257,7 +257,7 @@ describe("Helm's records of a reverted upgrade", () => {
     ]);
     expect(listSteps(await plan(changes, [live[0]!, record('v2', 'failed')], DELETE))).toEqual([
       `none v1: ${stay}`,
-      expect.stringContaining('none v2: It was changed after the incident'),
+      expect.stringContaining('none v2: It was changed after the mistake'),
     ]);
   });
 

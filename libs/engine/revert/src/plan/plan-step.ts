@@ -72,7 +72,7 @@ export function planStep(change: ObjectChange, live: JsonObject | undefined, opt
   const subject = { change, live };
   if (change.type === 'created') return planDeletion(change, live, options);
   if (live === undefined && change.type === 'changed')
-    return skipStep(subject, 'It was deleted after the incident.');
+    return skipStep(subject, 'It was deleted after the mistake.');
   if (live === undefined)
     return isRunToCompletion(change.before!)
       ? skipStep(subject, 'It is a Pod that runs to completion, so restoring it would run it again.')
@@ -112,7 +112,7 @@ function planUpdate(
   if (after !== undefined && after['apiVersion'] !== before['apiVersion'])
     return skipStep(
       { change, live },
-      'The incident changed its API version, so its fields cannot be compared.',
+      'The mistake changed its API version, so its fields cannot be compared.',
     );
   // A controller's defaults are completed. What a user has created since is a decision that stays.
   const isUsersReplacement = after === undefined && findRecreatingComponent(live) === undefined;
@@ -232,7 +232,7 @@ function planDeletion(change: ObjectChange, live: JsonObject | undefined, option
   if (isKind(live, ...CONTAINERS))
     return skipStep(subject, 'Deleting it could delete other data, so delete it yourself.');
   if (!options.overwriteConflicts && classifyChange(change.after, live) !== undefined)
-    return skipStep(subject, 'It was changed after the incident. --overwrite-conflicts deletes it.');
+    return skipStep(subject, 'It was changed after the mistake. --overwrite-conflicts deletes it.');
   return { ...skipStep(subject), action: 'delete' };
 }
 

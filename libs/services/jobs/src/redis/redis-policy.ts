@@ -121,7 +121,7 @@ function evictionError(policy: string): JobsError {
     {
       advice:
         'Set "maxmemory-policy noeviction" in redis.conf, and apply it now with: redis-cli CONFIG SET maxmemory-policy noeviction. ' +
-        'In a managed service, change its parameters. ElastiCache Serverless does not support this policy: use ElastiCache with nodes, or MemoryDB.',
+        'In a managed service, change its parameters. ElastiCache Serverless does not support this setting: use ElastiCache with nodes, or MemoryDB.',
     },
   );
 }

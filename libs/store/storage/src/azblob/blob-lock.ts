@@ -135,7 +135,7 @@ async function verifyLockEnforcement(
   };
   if (isImmutabilityEnabled === false && containerProperties?.hasImmutabilityPolicy === true) {
     const untestableReason =
-      'the container has a container-level policy, so a test blob might be impossible to delete';
+      'the container has a container-level immutability policy, so a test blob might be impossible to delete';
     return buildLockReport(
       { ...reportedSettings, enabled: true },
       { enforced: undefined, reason: untestableReason },

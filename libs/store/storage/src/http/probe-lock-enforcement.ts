@@ -173,7 +173,7 @@ export function lockedError(
     ? (HOLD_DESCRIPTIONS[state.mode] ?? `in ${state.mode} mode until ${state.until!.toISOString()}`)
     : 'by a bucket-wide rule or legal hold; the server does not say until when';
   return new StorageError('storage.locked', `${key} in ${bucketDescription} is locked ${lockDescription}.`, {
-    advice: `${isLockStateKnown ? 'It can be deleted after that.' : 'Check the default retention and the policies of the bucket.'} etcd-kloset never removes a lock.`,
+    advice: `${isLockStateKnown ? 'It can be deleted after that.' : 'Check the default retention and the lock rules of the bucket.'} etcd-kloset never removes a lock.`,
     context: { until: state?.until?.toISOString() },
     cause,
   });

@@ -60,7 +60,8 @@ const descriptionsByErrorCode: Readonly<Record<string, ErrorDescription>> = {
   AccessDenied: {
     code: 'storage.denied',
     problem: 'access is denied',
-    advice: 'Check the policy of the credentials. docs/stores/s3.md lists the permissions of each command.',
+    advice:
+      'Check the IAM policy of the credentials. docs/stores/s3.md lists the permissions of each command.',
   },
   AllAccessDisabled: {
     code: 'storage.denied',

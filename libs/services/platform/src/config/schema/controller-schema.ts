@@ -148,7 +148,7 @@ export const controllerSchema = z
       .meta({ description: 'The namespace of the services. Default: that of the pod.' }),
     bindRoles: z.array(textSchema()).max(10).prefault([]).meta({
       description:
-        'ClusterRoles that the controller binds to itself in a namespace that denies it a request. The chart sets this, with a policy that limits the namespaces.',
+        'ClusterRoles that the controller binds to itself in a namespace that denies it a request. The chart sets this, with an admission policy that limits the namespaces.',
     }),
     clusterDomain: textSchema({
       pattern: /^([a-z0-9-]{1,63}\.)*[a-z][a-z0-9-]*$/,
