@@ -104,7 +104,7 @@ function findBrokenProtection(facts: StoreFacts): string | undefined {
   return isIdle && newest.state !== world.etcd.disk.state ? 'continuous backup has stopped' : undefined;
 }
 
-/** An import cannot see a loss whose snapshot is not stored yet, or that precedes another cluster's backup. See limits.md. */
+/** An import cannot see a loss whose snapshot is not stored yet, or that precedes another cluster's backup. See ../README.md. */
 function mayImportHideLoss({ pieces, hasForeignBackup }: StoreFacts, loss: Piece): boolean {
   return pieces.some(
     ({ kind, startedAt, storedAt }) =>

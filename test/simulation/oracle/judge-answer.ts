@@ -135,7 +135,7 @@ function isAnnouncedImport(
   { time, revision }: Question,
   answer: Restored,
 ): boolean {
-  // If the cluster has never stored a write, nothing can show that a file is from another one. See limits.md.
+  // If the cluster has never stored a write, nothing can show that a file is from another one. See ../README.md.
   const isOnlyData = (importedAt: number): boolean =>
     [
       ...pieces,
@@ -150,7 +150,7 @@ function isAnnouncedImport(
   );
 }
 
-/** A follower that was reverted with etcd cannot date its writes, so the store cannot order the two histories. See limits.md. */
+/** A follower that was reverted with etcd cannot date its writes, so the store cannot order the two histories. See ../README.md. */
 function isNewestSegmentUndated(facts: StoreFacts, warnings: readonly string[]): boolean {
   return facts.hasConflictingNewestSegment && warnings.some((each) => /clock had stopped/.test(each));
 }
@@ -240,7 +240,7 @@ function expectAtTime(facts: StoreFacts, timeMs: number): Expectation {
     facts.openDataLoss?.era === era + 1 &&
     ofEra.at(-1)?.state === disk.state &&
     lastOfEra?.state === disk.state;
-  // A rollback to the first writes looks like a new installation that repeats them. See limits.md.
+  // A rollback to the first writes looks like a new installation that repeats them. See ../README.md.
   const isMistakenForDataLoss =
     !facts.hasDataLoss && facts.hasApparentDataLoss && ofEra.some(({ hasWarned }) => hasWarned === true);
   const isUnambiguous =

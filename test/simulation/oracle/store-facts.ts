@@ -117,7 +117,7 @@ export class StoreFacts {
     );
   }
 
-  /** Whether there was a data loss, or one of the rollbacks that a backup mistakes for it. limits.md lists them. */
+  /** Whether there was a data loss, or one of the rollbacks that a backup mistakes for it. ../README.md lists them. */
   get hasApparentDataLoss(): boolean {
     const isNameUndecidable =
       this.hasForeignBackup && this.hasRollback && this.damagedObjects(/\/tables\//).length > 0;
@@ -178,7 +178,7 @@ export class StoreFacts {
     const original = [...this.world.inventory.pieces.values()].find(
       ({ isForeign, state }) => !isForeign && hasData(state),
     )!;
-    // If a slow backup stores the first data only after the loss, one later backup may have overtaken it. See limits.md.
+    // If a slow backup stores the first data only after the loss, one later backup may have overtaken it. See ../README.md.
     const decidingBackup = snapshots.filter(({ era }) => era === latest.era)[1] ?? latest;
     const couldBeDetected = first.storedAt! < decidingBackup.listedAt!;
     return isFirstLoss &&
@@ -224,7 +224,7 @@ function hasLostData(earlier: State, later: State): boolean {
   return first !== undefined && !isAncestorOrSelf(first, later);
 }
 
-/** Whether a restore with a revision bump removed only transient keys. `recover` leaves the same data when it ends leases. See limits.md. */
+/** Whether a restore with a revision bump removed only transient keys. `recover` leaves the same data when it ends leases. See ../README.md. */
 function mayHaveOnlyExpired(earlier: State, later: State): boolean {
   const isTransient = ({ userKey, lease }: Row): boolean =>
     lease !== 0 || userKey.startsWith('/registry/leases/');
