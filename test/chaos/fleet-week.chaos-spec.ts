@@ -164,6 +164,9 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'an ordinary we
         );
         await site.awaitRound();
         process.stderr.write(`${index + 1} of ${DAYS.length} days have passed.\n`);
+        // The titles do not say which consequences made a problem severe enough for a message.
+        for (const body of site.receivers.listBodies('events').slice(expected.length - messages.length))
+          process.stderr.write(`${body}\n`);
         for (const name of CHANNELS)
           expect([index + 1, name, site.receivers.listTitles(name)]).toEqual([
             index + 1,
