@@ -9,9 +9,12 @@ const BY_HAND = 'docs/reference/manual-setup.md';
 const CREATE_STORE = readCommands(BY_HAND, '1. Create the store').join('');
 const INSTALL_TIMER = readCommands(BY_HAND, '2. Install the timer').join('');
 const COPY_UNITS = /`(cp \/opt\/.*?)`/.exec(text(BY_HAND))![1]!;
-const GETTING_STARTED = ['Protect a cluster', 'Use the backups', 'Check or change the installation']
-  .flatMap((heading) => readCommands('docs/getting-started.md', heading))
-  .join('');
+const GETTING_STARTED = [
+  ...readCommands('docs/getting-started.md', 'Protect a cluster'),
+  ...readCommands('docs/getting-started.md', 'Use the backups'),
+  ...readCommands('docs/watch.md', 'Check the status'),
+  ...readCommands('docs/watch.md', 'Check the installation'),
+].join('');
 
 describe.each(['archive', 'Debian package'] as const)('the pages for one cluster, with the %s', (file) => {
   const getCluster = useCluster({ controlPlanes: 3 }, { shared: true });

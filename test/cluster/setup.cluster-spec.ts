@@ -16,8 +16,11 @@ import { readCommands } from './support/workstation.ts';
 
 const PAGE = 'docs/getting-started.md';
 const [SETUP] = readCommands(PAGE, 'Protect a cluster');
-const [CHECK] = readCommands(PAGE, 'Check or change the installation');
-const USE = readCommands(PAGE, 'Use the backups').join('');
+const [CHECK] = readCommands('docs/watch.md', 'Check the installation');
+const USE = [
+  ...readCommands(PAGE, 'Use the backups'),
+  ...readCommands('docs/watch.md', 'Check the status'),
+].join('');
 
 describe('three fresh kubeadm hosts and an empty bucket', () => {
   const getCluster = useCluster({ controlPlanes: 3 }, { shared: true });
