@@ -1,20 +1,27 @@
 import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
 import { type CommandDefinition } from './commands/command.ts';
 import { EXIT_CODES } from './commands/exit-codes.ts';
-import { toFlagName, type Option, OPTION_GROUPS, type OptionGroup, type Options } from './options/option.ts';
+import {
+  isSharedGroup,
+  toFlagName,
+  type Option,
+  type OptionGroup,
+  type Options,
+  SHARED_GROUPS,
+} from './options/option.ts';
 import { PROGRAM } from './version.ts';
 
 export const PROGRAM_SUMMARY =
   'Backup and disaster recovery for etcd: verified, encrypted, deduplicated, with point-in-time recovery.';
 
 export function formatOptionGroupHeading(group: OptionGroup | undefined): string {
-  return group === undefined ? 'Options' : `${group} options`;
+  return isSharedGroup(group) ? `${group} options` : (group ?? 'Options');
 }
 
-/** Sorts options for display: the command's own options first, then the shared groups. */
+/** Sorts options for display: the command's own options first, as they are declared, then the shared groups. */
 export function sortByGroup(options: Options): [string, Option<unknown>][] {
   const rankOptionGroup = ({ group }: Option<unknown>): number =>
-    group === undefined ? -1 : OPTION_GROUPS.indexOf(group);
+    isSharedGroup(group) ? SHARED_GROUPS.indexOf(group) : -1;
   return Object.entries(options).sort(([, a], [, b]) => rankOptionGroup(a) - rankOptionGroup(b));
 }
 
@@ -75,11 +82,12 @@ export function formatProgramFooter(): string {
 Run \`${PROGRAM} help COMMAND\` for the options of a command.
 Run \`${PROGRAM} completion bash\` (or zsh, fish) to set up shell completion.
 
-SNAPSHOT is \`latest\`, a snapshot id or an id prefix.
-STORE is ${ADDRESS_FORMS}. Storage credentials
-come from the same variables, files and agents that the AWS, Azure and SSH tools use.
-Options can also be set in the environment: --key-file is ETCD_KLOSET_KEY_FILE. Separate list items with commas.
-A command that needs a store and names none reads /etc/etcd-kloset, or the folder in ETCD_KLOSET_HOST_CONFIG.
+To name a snapshot, give \`latest\`, its id or a prefix of its id.
+A store is ${ADDRESS_FORMS}. Its credentials come from
+the same variables, files and agents that the AWS, Azure and SSH tools use.
+Options can also be set in the environment: --key-file is ETCD_KLOSET_KEY_FILE.
+Separate list items with commas. A command that needs a store and names none
+reads /etc/etcd-kloset, or the folder in ETCD_KLOSET_HOST_CONFIG.
 
 Exit codes:
 ${EXIT_CODES.map(([code, description]) => `  ${code.padEnd(15)}${description}`).join('\n')}

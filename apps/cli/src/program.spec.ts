@@ -118,6 +118,47 @@ describe('the help of a command', () => {
     expect(text).toMatch(/^Options:\n {2}--interval /m);
   });
 
+  it.each([
+    [
+      'recover',
+      [
+        'Options for a recovery from your workstation: --ssh',
+        'Options for a recovery on this host, without --ssh: --recovery-plan',
+        'Options that select another mode: --rehearse',
+        'Options that choose what is restored: --revision',
+        'Options for the plan and its confirmation: --dry-run',
+        'Options for the final checks, and for --check: --require-checks',
+        'Options that override what is detected on a host: --distribution',
+        'Store options: --store',
+        'Key options: --key-file',
+        'Cache and temporary file options: --cache-dir',
+        'Output options: --json',
+      ],
+    ],
+    [
+      'setup',
+      [
+        'Options for all modes that work on hosts: --ssh',
+        'Options for installing or changing the backups: --heartbeat',
+        'Options for installing or changing retention: --allow-delete',
+        'Options for installing with --endpoints: --endpoints',
+        'Options for adding a host from a join file: --write-join-file',
+        'Options that select another mode: --check',
+        'Store options: --store',
+        'Key options: --key-file',
+        'Output options: --json',
+      ],
+    ],
+  ])('groups every option of %s by mode', async (command, headingsWithFirstFlag) => {
+    // An option without a group would add the heading "Options".
+    const groups = (await help(command)).matchAll(/^(\S.*:)\n {2}(?:-\w, )?(--[a-z-]+)/gm);
+    expect(Array.from(groups, ([, heading, flag]) => `${heading!} ${flag!}`)).toEqual(headingsWithFirstFlag);
+  });
+
+  it('does not take the headings of `recover` along with its options', async () => {
+    expect((await help('clusters add')).match(/^Options.*:$/gm)).toEqual(['Options:']);
+  });
+
   it('names the options that have no environment variable', async () => {
     expect(await help('confirm')).toMatch(/Command line only:\s+--yes\./);
   });

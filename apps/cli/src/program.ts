@@ -45,7 +45,7 @@ export function buildProgram(invoke: Invoke, output: ProgramOutput, words: reado
   // Only commands in a help section are listed. The footer mentions `help` and `completion`.
   program.configureHelp({
     ...program.configureHelp(),
-    subcommandTerm: (command) => new Help().subcommandTerm(command).replace(' [options]', ''),
+    subcommandTerm: (command) => command.name(),
     visibleCommands: (command) =>
       new Help().visibleCommands(command).filter((each) => each.helpGroup() !== ''),
   });

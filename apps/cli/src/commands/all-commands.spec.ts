@@ -3,27 +3,46 @@ import { buildProgram } from '../program.ts';
 import { allCommands, helpSections, shownCommands } from './all-commands.ts';
 import { exportOptions } from './export.ts';
 
+/** Returns the sections of `etcd-kloset --help` that list commands, each with its heading. */
+async function printCommandSections(columns: number): Promise<string[]> {
+  let help = '';
+  const output = { writeOut: (text: string) => (help += text), writeErr: () => undefined, columns };
+  const program = buildProgram(() => Promise.resolve(), output);
+  await expect(program.parseAsync(['--help'], { from: 'user' })).rejects.toMatchObject({ exitCode: 0 });
+  return help.split('\n\n').filter((section) => /^.*commands.*:\n/i.test(section));
+}
+
 describe('the commands', () => {
-  it('are listed in four sections, without the hidden aliases', async () => {
-    let help = '';
-    const output = { writeOut: (text: string) => (help += text), writeErr: () => undefined, columns: 120 };
-    const program = buildProgram(() => Promise.resolve(), output);
-    await expect(program.parseAsync(['--help'], { from: 'user' })).rejects.toMatchObject({ exitCode: 0 });
-    const parts = help.split(/^(?=\S.*:$)/m).map((part) => {
-      const names = part.matchAll(/^ {2}([a-z-]+)(?= .*? {2}\S)/gm);
-      return [part.split(':')[0], Array.from(names, ([, name]) => name)] as const;
-    });
-    const shown = Object.entries(helpSections).map(
-      ([part, commands]) => [part, [...new Set(commands.map(({ name }) => name.split(' ')[0]))]] as const,
-    );
-    expect(parts.filter(([part]) => part! in helpSections)).toEqual(shown);
-    expect(shown.map(([part]) => part)).toEqual([
-      'Back up and restore',
-      'Inspect backups',
-      'Maintain the store',
-      'Services',
+  it('are listed by how often an operator types them, without the hidden aliases', async () => {
+    const sections = (await printCommandSections(100)).map((section) => [
+      section.split(':')[0],
+      section.match(/(?<=^ {2})[a-z-]+/gm)!.join(' '),
     ]);
-    expect(help).not.toMatch(/^ {2}(unpin|stats|moments|config|api-key|definitions) /m);
+    expect(sections).toEqual([
+      ['Main commands', 'setup status snapshots restore-points backup revert recover restore confirm drill'],
+      ['Commands that inspect a backup', 'show ls get find export diff log'],
+      ['Occasional commands', 'write-back import pin repair audit policy keys clusters services'],
+      ['Commands that setup and the services run for you', 'init follow copy check forget prune locks'],
+    ]);
+  });
+
+  it('have one line each in 100 columns, and the main ones in 80', async () => {
+    const continuationLine = /^ {3,}\S/m;
+    expect((await printCommandSections(100)).join('\n')).not.toMatch(continuationLine);
+    expect((await printCommandSections(80))[0]).not.toMatch(continuationLine);
+  });
+
+  it('are all in a section, except the internal ones, those that were replaced, and `completion`', () => {
+    const listed = Object.values(helpSections).flat();
+    const unlisted = allCommands.filter((each) => !listed.includes(each) && each.replacedBy === undefined);
+    expect(unlisted.map(({ name }) => name)).toEqual([
+      'completion',
+      'recover-agent',
+      'rehearsal-sandbox',
+      'setup-agent',
+      'run-unit',
+      'restore-job',
+    ]);
   });
 
   it("accept etcdctl's flags and variables for the etcd connection", () => {

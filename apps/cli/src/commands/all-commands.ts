@@ -39,27 +39,36 @@ import { policyAgree, policyReverse, policySet, policyShow } from './policy.ts';
 
 /** The commands that the help lists, by section and in display order. */
 export const helpSections: Readonly<Record<string, readonly CommandDefinition[]>> = {
-  'Back up and restore': [
+  'Main commands': [
     setup,
-    init,
+    status,
+    snapshots,
+    restorePoints,
     backup,
-    follow,
-    importCommand,
     revert,
-    restore,
     recover,
-    writeBack,
+    restore,
+    confirm,
     drill,
   ],
-  'Inspect backups': [snapshots, show, ls, get, find, exportCommand, diff, log, restorePoints],
-  'Maintain the store': [
-    ...[status, confirm, audit, check, repair, copy, forget, prune, pin],
+  'Commands that inspect a backup': [show, ls, get, find, exportCommand, diff, log],
+  'Occasional commands': [
+    ...[writeBack, importCommand, pin, repair, audit],
     ...[policyShow, policySet, policyReverse],
     ...[keysGenerate, keysList, keysAdd, keysRemove, keysRotate, keysWriter, keysMaintenance],
-    ...[locksList, locksExtend],
     ...[clustersAdd, clustersList, clustersRemove],
+    ...[configCheck, testWebhook, apiKey, definitionsKey, definitionsSign],
   ],
-  Services: [configCheck, testWebhook, apiKey, definitionsKey, definitionsSign],
+  'Commands that setup and the services run for you': [
+    init,
+    follow,
+    copy,
+    check,
+    forget,
+    prune,
+    locksList,
+    locksExtend,
+  ],
 };
 
 export const shownCommands: readonly CommandDefinition[] = [
@@ -94,10 +103,10 @@ export function getFailureExitCode([name]: readonly string[]): number {
 /** Summaries of the commands that only contain subcommands. */
 export const commandGroups: Readonly<Record<string, string>> = {
   keys: 'manage the owner, writer and maintenance keys of a store',
-  policy: 'show and change how a cluster is protected, and settle what was done against that',
+  policy: 'show and change how a cluster is protected, and undo violations',
   locks: 'show and extend the object locks that protect snapshots from deletion',
   clusters: 'manage the clusters that this machine remembers',
-  services: 'set up the services: check their configuration, create API keys, sign cluster definitions',
+  services: "check the services' configuration, create API keys, sign cluster definitions",
 };
 
 function defineDeprecatedAlias(name: string, command: CommandDefinition): CommandDefinition {

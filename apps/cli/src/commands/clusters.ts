@@ -7,17 +7,17 @@ import {
   storeOption,
 } from '../options/shared-options.ts';
 import { defineCommand } from './command.ts';
-import { recoverOptions } from './recover.ts';
+import { hostOptions } from './recover.ts';
 
 const cluster = asRequired(clusterOption.cluster);
 
 export const clustersAddOptions = {
   ...storeOption,
   cluster,
-  ssh: { ...recoverOptions.ssh, about: "the cluster's etcd hosts, as ssh destinations" },
-  apiServers: recoverOptions.apiServers,
-  member: recoverOptions.member,
-  sshProgram: recoverOptions.sshProgram,
+  ssh: { ...hostOptions.ssh, about: "the cluster's etcd hosts, as ssh destinations" },
+  apiServers: hostOptions.apiServers,
+  member: hostOptions.member,
+  sshProgram: hostOptions.sshProgram,
   ...cacheOptions,
   ...keyOptions,
   ...outputOptions,

@@ -20,7 +20,7 @@ export const confirmOptions = {
 
 export const confirm = defineCommand({
   name: 'confirm',
-  about: 'confirm that a deletion, a rebuilt cluster or another incident was intended',
+  about: 'confirm that a mass deletion or another incident was intended',
   details: `Lists a cluster's open incidents, says what this key would release, and asks. A confirmation covers only the
 incidents that it lists. Restore what you need first, because retention can then remove the earlier restore points.
 

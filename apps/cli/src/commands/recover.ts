@@ -15,6 +15,7 @@ import {
   listOption,
   valueOption,
   withFormerName,
+  withHelpGroup,
 } from '../options/option.ts';
 import { duration, parseWholeNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
@@ -25,12 +26,8 @@ function parseSshDestination(text: string): string {
   return text;
 }
 
-export const recoverOptions = {
-  // `--undo` works without a store.
-  ...optionalStoreOption,
-  ...clusterOption,
-  ...asOfOption,
-  ...revisionOption,
+/** The options that say where the hosts are. `setup` and `clusters add` take them too, under other headings. */
+export const hostOptions = {
   ssh: listOption(
     'HOST,…',
     'recover these control-plane hosts from this machine, over ssh',
@@ -46,92 +43,15 @@ export const recoverOptions = {
     parseSshDestination,
     { commas: true, commandLineOnly: true },
   ),
-  rejoin: listOption(
-    'HOST,…',
-    'join these returning hosts to the cluster of the --ssh hosts',
-    parseSshDestination,
-    {
-      commas: true,
-      commandLineOnly: true,
-    },
-  ),
-  rehearse: flagOption('test the recovery on a spare host, without a network, and remove it again', {
-    commandLineOnly: true,
-  }),
-  dryRun: flagOption('only show the plan', { letter: 'n', commandLineOnly: true }),
-  check: flagOption('only check that etcd, Kubernetes and the backups work', { commandLineOnly: true }),
-  requireChecks: flagOption('exit with 1 if a check fails (default: with --ssh and --check)'),
-  checkTimeout: valueOption('TIME', 'how long to wait for the checks to pass (default: 5m)', duration),
   sshProgram: valueOption(
     'FILE',
     "the release archive for the hosts, if their platform is not this machine's",
     undefined,
     { completes: 'file' },
   ),
-  recoveryPlan: valueOption(
-    'FILE',
-    'follow the recovery plan that the first host wrote to this file',
-    undefined,
-    {
-      completes: 'file',
-    },
-  ),
-  fromMember: flagOption('recover from the data of the member on this host instead of a snapshot', {
-    commandLineOnly: true,
-  }),
-  restoreManifests: flagOption(
-    "roll a Kubernetes upgrade back: also restore the backup's control-plane manifests and kubelet configuration",
-    { commandLineOnly: true },
-  ),
-  undo: flagOption('restore the data that the last recovery on this host moved aside', {
-    commandLineOnly: true,
-  }),
-  yes: confirmationFlag('do not ask for confirmation'),
-  otherCluster: confirmationFlag(
-    'restore a backup that shares no member, certificate authority or data with the hosts',
-  ),
-  acceptDataLoss: confirmationFlag(
-    'proceed although the plan warns of an avoidable loss, such as a needless rollback, a restore during an intrusion alarm, or a --rejoin of hosts with newer writes',
-  ),
-  dropOtherMembers: withFormerName(
-    'alone',
-    flagOption('form the cluster from this host, or the reachable --ssh hosts, without the other members', {
-      commandLineOnly: true,
-    }),
-  ),
-  distribution: choiceOption('NAME', 'how etcd is run on this host (default: detected)', DISTRIBUTION_NAMES),
   member: valueOption(
     'UNIT|MANIFEST',
     'the systemd unit or static pod manifest of etcd, if several run on this host',
-  ),
-  name: valueOption('NAME', 'name of the member on this host (default: detected)'),
-  initialCluster: valueOption(
-    'NAME=URL,…',
-    'all members of the new cluster with their peer URLs (default: from etcd or the last snapshot)',
-  ),
-  initialAdvertisePeerUrls: valueOption('URL,…', 'peer URLs of the member on this host (default: detected)'),
-  dataDir: valueOption('DIR', 'data directory of etcd on this host (default: detected)', undefined, {
-    completes: 'folder',
-  }),
-  walDir: valueOption('DIR', 'WAL directory of etcd, if it is separate (default: detected)', undefined, {
-    completes: 'folder',
-  }),
-  bumpRevision: valueOption(
-    'N',
-    'amount to add to the revision (default: enough billions to exceed every known revision)',
-    parseWholeNumber,
-  ),
-  keepLeases: flagOption(
-    'also restore the leases that would have expired since the restore point, and their keys',
-    { commandLineOnly: true },
-  ),
-  etcdutl: valueOption(
-    'PATH',
-    'the etcdutl to use (default: the best match on this host, including container images)',
-    undefined,
-    {
-      completes: 'file',
-    },
   ),
   hostRoot: valueOption(
     'DIR',
@@ -141,6 +61,117 @@ export const recoverOptions = {
       completes: 'folder',
     },
   ),
+} as const;
+
+export const recoverOptions = {
+  ...withHelpGroup('Options for a recovery from your workstation', {
+    ssh: hostOptions.ssh,
+    apiServers: hostOptions.apiServers,
+    sshProgram: hostOptions.sshProgram,
+  }),
+  ...withHelpGroup('Options for a recovery on this host, without --ssh', {
+    recoveryPlan: valueOption(
+      'FILE',
+      'follow the recovery plan that the first host wrote to this file',
+      undefined,
+      {
+        completes: 'file',
+      },
+    ),
+    name: valueOption('NAME', 'name of the member on this host (default: detected)'),
+    initialCluster: valueOption(
+      'NAME=URL,…',
+      'all members of the new cluster with their peer URLs (default: from etcd or the last snapshot)',
+    ),
+    initialAdvertisePeerUrls: valueOption(
+      'URL,…',
+      'peer URLs of the member on this host (default: detected)',
+    ),
+  }),
+  ...withHelpGroup('Options that select another mode', {
+    rehearse: flagOption('test the recovery on a spare host, without a network, and remove it again', {
+      commandLineOnly: true,
+    }),
+    check: flagOption('only check that etcd, Kubernetes and the backups work', { commandLineOnly: true }),
+    rejoin: listOption(
+      'HOST,…',
+      'join these returning hosts to the cluster of the --ssh hosts',
+      parseSshDestination,
+      {
+        commas: true,
+        commandLineOnly: true,
+      },
+    ),
+    undo: flagOption('restore the data that the last recovery on this host moved aside', {
+      commandLineOnly: true,
+    }),
+  }),
+  ...withHelpGroup('Options that choose what is restored', {
+    ...revisionOption,
+    fromMember: flagOption('recover from the data of the member on this host instead of a snapshot', {
+      commandLineOnly: true,
+    }),
+    restoreManifests: flagOption(
+      "roll a Kubernetes upgrade back: also restore the backup's control-plane manifests and kubelet configuration",
+      { commandLineOnly: true },
+    ),
+    keepLeases: flagOption(
+      'also restore the leases that would have expired since the restore point, and their keys',
+      { commandLineOnly: true },
+    ),
+    bumpRevision: valueOption(
+      'N',
+      'amount to add to the revision (default: enough billions to exceed every known revision)',
+      parseWholeNumber,
+    ),
+  }),
+  ...withHelpGroup('Options for the plan and its confirmation', {
+    dryRun: flagOption('only show the plan', { letter: 'n', commandLineOnly: true }),
+    yes: confirmationFlag('do not ask for confirmation'),
+    acceptDataLoss: confirmationFlag(
+      'proceed although the plan warns of an avoidable loss, such as a needless rollback, a restore during an intrusion alarm, or a --rejoin of hosts with newer writes',
+    ),
+    otherCluster: confirmationFlag(
+      'restore a backup that shares no member, certificate authority or data with the hosts',
+    ),
+    dropOtherMembers: withFormerName(
+      'alone',
+      flagOption('form the cluster from this host, or the reachable --ssh hosts, without the other members', {
+        commandLineOnly: true,
+      }),
+    ),
+  }),
+  ...withHelpGroup('Options for the final checks, and for --check', {
+    requireChecks: flagOption('exit with 1 if a check fails (default: with --ssh and --check)'),
+    checkTimeout: valueOption('TIME', 'how long to wait for the checks to pass (default: 5m)', duration),
+  }),
+  ...withHelpGroup('Options that override what is detected on a host', {
+    distribution: choiceOption(
+      'NAME',
+      'how etcd is run on this host (default: detected)',
+      DISTRIBUTION_NAMES,
+    ),
+    member: hostOptions.member,
+    dataDir: valueOption('DIR', 'data directory of etcd on this host (default: detected)', undefined, {
+      completes: 'folder',
+    }),
+    walDir: valueOption('DIR', 'WAL directory of etcd, if it is separate (default: detected)', undefined, {
+      completes: 'folder',
+    }),
+    etcdutl: valueOption(
+      'PATH',
+      'the etcdutl to use (default: the best match on this host, including container images)',
+      undefined,
+      {
+        completes: 'file',
+      },
+    ),
+    hostRoot: hostOptions.hostRoot,
+  }),
+  // `--undo` works without a store.
+  ...optionalStoreOption,
+  ...clusterOption,
+  ...asOfOption,
   ...cacheOptions,
   ...ownerKeyOptions,
   ...outputOptions,
@@ -148,7 +179,7 @@ export const recoverOptions = {
 
 export const recover = defineCommand({
   name: 'recover',
-  about: 'recover an etcd cluster or a control plane from a backup, and check that it works',
+  about: 'recover etcd or a control plane from a backup, and check it',
   details: `With --ssh it recovers all control-plane hosts from your workstation, and the key and the store's credentials stay there.
 Without --ssh, run it as root on each host in turn: the first one writes a recovery plan, which the others get with --recovery-plan.
 
@@ -195,7 +226,7 @@ After an interruption the same command resumes. For k3s, RKE2, OpenShift and Tal
   load: async () => (await import('../actions/recover.ts')).recover,
 });
 
-export const agentOptions = { hostRoot: recoverOptions.hostRoot } as const;
+export const agentOptions = { hostRoot: hostOptions.hostRoot } as const;
 
 export const recoverAgent = defineCommand({
   name: 'recover-agent',

@@ -72,7 +72,7 @@ export const revertOptions = {
 
 export const revert = defineCommand({
   name: 'revert',
-  about: 'reverse a mistake in a live Kubernetes cluster, and keep what happened afterwards',
+  about: 'reverse a mistake in a Kubernetes cluster, and keep later work',
   details: `Without CHANGE or --since, it lists the changes in the last hour of the backup, each with the command
 that reverts it. The selectors narrow the list too.
 

@@ -1,4 +1,11 @@
-import { confirmationFlag, flagOption, listOption, type Option, valueOption } from '../options/option.ts';
+import {
+  confirmationFlag,
+  flagOption,
+  listOption,
+  type Option,
+  valueOption,
+  withHelpGroup,
+} from '../options/option.ts';
 import {
   cacheOptions,
   clusterOption,
@@ -11,13 +18,13 @@ import {
 import { backupOptions, labelAndAttachOptions } from './backup.ts';
 import { defineCommand } from './command.ts';
 import { parseInterval } from './follow.ts';
-import { agentOptions, recoverOptions } from './recover.ts';
+import { agentOptions, hostOptions, recoverOptions } from './recover.ts';
 import { statusOptions } from './status.ts';
 import { keepPeriodOptions, limitOptions } from '../options/policy-options.ts';
 
 export const retentionOptions = keepPeriodOptions;
 
-const hostRoot: typeof recoverOptions.hostRoot = { ...recoverOptions.hostRoot, hidden: true };
+const hostRoot: typeof hostOptions.hostRoot = { ...hostOptions.hostRoot, hidden: true };
 
 /** They describe the hosts, so this machine's variables for etcdctl do not apply. */
 export const endpointOptions = {
@@ -44,62 +51,75 @@ function hostFileOption(subject: string): Option<string | undefined> {
 }
 
 export const setupOptions = {
+  ...withHelpGroup('Options for all modes that work on hosts', {
+    ssh: { ...hostOptions.ssh, about: 'set up these etcd hosts over ssh (default: this host)' },
+    yes: recoverOptions.yes,
+    member: hostOptions.member,
+    sshProgram: hostOptions.sshProgram,
+    hostRoot,
+  }),
+  ...withHelpGroup('Options for installing or changing the backups', {
+    heartbeat: valueOption(
+      'URL',
+      'ping this URL of healthchecks.io, Uptime Kuma or a similar service while the backups are healthy',
+    ),
+    notify: valueOption('FILE', 'send problems to the `webhooks` of this configuration file', undefined, {
+      completes: 'file',
+    }),
+    hostCredentials: valueOption(
+      'FILE',
+      "the hosts' access key, as an AWS credentials file, a CSV file or variables (default: keep theirs, or copy this machine's access key)",
+      undefined,
+      { completes: 'file' },
+    ),
+    secondStore: valueOption(
+      'STORE',
+      'copy every snapshot to this store too, which may have an archive class (default: keep that of the hosts)',
+      undefined,
+      { completes: 'folder', commandLineOnly: true },
+    ),
+    interval: valueOption(
+      'TIME',
+      'how often continuous backup stores the new changes, from 1s to 1m (default: 1m)',
+      parseHostFollowInterval,
+    ),
+  }),
+  ...withHelpGroup('Options for installing or changing retention', {
+    allowDelete: confirmationFlag(
+      'let the hosts delete backups that no Object Lock protects, and apply retention',
+    ),
+    retentionOnly: flagOption('install only retention and checks, on a machine outside the cluster', {
+      commandLineOnly: true,
+    }),
+    ...retentionOptions,
+  }),
+  ...withHelpGroup('Options for installing with --endpoints', endpointOptions),
+  ...withHelpGroup('Options for adding a host from a join file', {
+    writeJoinFile: valueOption(
+      'FILE',
+      "only save an installed host's keys, credentials and settings for --join",
+      undefined,
+      { completes: 'file', commandLineOnly: true },
+    ),
+    join: valueOption(
+      'FILE',
+      'install a new host from a join file, without questions, the owner key or the other hosts',
+      undefined,
+      { completes: 'file', commandLineOnly: true },
+    ),
+  }),
+  ...withHelpGroup('Options that select another mode', {
+    check: flagOption('only check the installation', { commandLineOnly: true }),
+    remove: flagOption('remove the installation from the hosts, and keep the store', {
+      commandLineOnly: true,
+    }),
+    printPolicy: flagOption(
+      "only print the IAM policy for the hosts' access key, which needs no credentials",
+      { commandLineOnly: true },
+    ),
+  }),
   ...optionalStoreOption,
   ...clusterOption,
-  ssh: { ...recoverOptions.ssh, about: 'set up these etcd hosts over ssh (default: this host)' },
-  secondStore: valueOption(
-    'STORE',
-    'copy every snapshot to this store too, which may have an archive class (default: keep that of the hosts)',
-    undefined,
-    { completes: 'folder', commandLineOnly: true },
-  ),
-  ...endpointOptions,
-  heartbeat: valueOption(
-    'URL',
-    'ping this URL of healthchecks.io, Uptime Kuma or a similar service while the backups are healthy',
-  ),
-  notify: valueOption('FILE', 'send problems to the `webhooks` of this configuration file', undefined, {
-    completes: 'file',
-  }),
-  interval: valueOption(
-    'TIME',
-    'how often continuous backup stores the new changes, from 1s to 1m (default: 1m)',
-    parseHostFollowInterval,
-  ),
-  hostCredentials: valueOption(
-    'FILE',
-    "the hosts' access key, as an AWS credentials file, a CSV file or variables (default: keep theirs, or copy this machine's access key)",
-    undefined,
-    { completes: 'file' },
-  ),
-  allowDelete: confirmationFlag(
-    'let the hosts delete backups that no Object Lock protects, and apply retention',
-  ),
-  retentionOnly: flagOption('install only retention and checks, on a machine outside the cluster', {
-    commandLineOnly: true,
-  }),
-  ...retentionOptions,
-  printPolicy: flagOption("only print the IAM policy for the hosts' access key, which needs no credentials", {
-    commandLineOnly: true,
-  }),
-  writeJoinFile: valueOption(
-    'FILE',
-    "only save an installed host's keys, credentials and settings for --join",
-    undefined,
-    { completes: 'file', commandLineOnly: true },
-  ),
-  join: valueOption(
-    'FILE',
-    'install a new host from a join file, without questions, the owner key or the other hosts',
-    undefined,
-    { completes: 'file', commandLineOnly: true },
-  ),
-  check: flagOption('only check the installation', { commandLineOnly: true }),
-  remove: flagOption('remove the installation from the hosts, and keep the store', { commandLineOnly: true }),
-  yes: recoverOptions.yes,
-  member: recoverOptions.member,
-  sshProgram: recoverOptions.sshProgram,
-  hostRoot,
   ...keyOptions,
   ...outputOptions,
 } as const;
@@ -116,9 +136,10 @@ function parseHostFollowInterval(text: string): number {
 
 export const setup = defineCommand({
   name: 'setup',
-  about: 'protect one cluster: create the store, and install backups and monitoring on its hosts',
-  details: `Shows a plan and asks first. It then installs hourly snapshots, continuous backup, retention, checks and
-notifications on every host, and tests them. One host is active, and the others take over if it fails.
+  about: 'protect a cluster: install backups and monitoring on its hosts',
+  details: `Shows a plan and asks first. It creates the store if there is none. It then installs hourly snapshots, continuous
+backup, retention, checks and notifications on every host, and tests them.
+One host is active, and the others take over if it fails.
 
 The owner key stays on this machine. Without a key option it is identity.txt, which is generated for a new store. The
 cluster is named after the last part of the store's address, unless you give --cluster. If the bucket has Object Lock, backups are

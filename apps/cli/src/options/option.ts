@@ -5,7 +5,7 @@
 export type Completion = 'file' | 'folder' | 'nothing' | readonly string[];
 
 /** The headings under which the help lists shared options, in display order. */
-export const OPTION_GROUPS = [
+export const SHARED_GROUPS = [
   'Store',
   'Key',
   'etcd connection',
@@ -14,7 +14,14 @@ export const OPTION_GROUPS = [
   'Output',
 ] as const;
 
-export type OptionGroup = (typeof OPTION_GROUPS)[number];
+type SharedGroup = (typeof SHARED_GROUPS)[number];
+
+/** A shared group, or the whole heading of one of a command's own groups. */
+export type OptionGroup = SharedGroup | `Options ${string}`;
+
+export function isSharedGroup(group: OptionGroup | undefined): group is SharedGroup {
+  return SHARED_GROUPS.some((each) => each === group);
+}
 
 /**
  * Describes one option of a command. Its flag and its environment variable are derived from its key in the
@@ -42,7 +49,7 @@ export interface Option<T> {
   readonly hidden: boolean;
   /** Former keys of this option. Their flags and environment variables keep working, but the help omits them. */
   readonly aliases: readonly string[];
-  /** Undefined for a command's own options, which the help lists first. */
+  /** A command with several modes groups its own options too. Those of other commands have no group. */
   readonly group?: OptionGroup;
   /**
    * Whether one value on the command line may contain several items, separated by commas, semicolons or white

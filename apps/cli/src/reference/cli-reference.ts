@@ -8,7 +8,13 @@ import {
   formatOptionGroupHeading,
   sortByGroup,
 } from '../help.ts';
-import { toFlagName, type Option, OPTION_GROUPS, toEnvVariableName } from '../options/option.ts';
+import {
+  isSharedGroup,
+  toFlagName,
+  type Option,
+  SHARED_GROUPS,
+  toEnvVariableName,
+} from '../options/option.ts';
 import { PROGRAM } from '../version.ts';
 import { type JsonOutput } from './json-outputs.ts';
 import { formatShape } from './json-shape.ts';
@@ -57,9 +63,11 @@ export function renderCliReference(expandedOutputs: JsonOutputs): string {
   const sharedTypes = extractSharedTypes([...outputs.values()].flat().map(({ shape }) => shape));
   return [
     INTRODUCTION,
-    formatMarkdownTable(
-      ['Command', 'Purpose'],
-      shownCommands.map(({ name, about }) => [formatHeadingLink(formatInlineCode(name), name), about]),
+    ...Object.entries(commandsBySectionTitle).map(([title, commands]) =>
+      formatMarkdownTable(
+        [title, 'Purpose'],
+        commands.map(({ name, about }) => [formatHeadingLink(formatInlineCode(name), name), about]),
+      ),
     ),
     ...Object.entries(commandsBySectionTitle).flatMap(([title, commands]) => [
       `## ${title}`,
@@ -68,7 +76,7 @@ export function renderCliReference(expandedOutputs: JsonOutputs): string {
       ),
     ]),
     '## Shared options',
-    ...OPTION_GROUPS.flatMap((group) => [
+    ...SHARED_GROUPS.flatMap((group) => [
       `### ${formatOptionGroupHeading(group)}`,
       formatOptionTable([...sharedOptions].filter(([, option]) => option.group === group)),
     ]),
@@ -85,13 +93,13 @@ export function renderCliReference(expandedOutputs: JsonOutputs): string {
 }
 
 /**
- * Returns each option of a help group in the form that most commands use. A command whose variant differs shows it in
+ * Returns each option of a shared group in the form that most commands use. A command whose variant differs shows it in
  * its own option table.
  */
 function findSharedOptions(): ReadonlyMap<string, Option<unknown>> {
   const groupedOptions = shownCommands
     .flatMap(({ options }) => Object.entries(options))
-    .filter(([, { group, hidden }]) => group !== undefined && !hidden);
+    .filter(([, { group, hidden }]) => isSharedGroup(group) && !hidden);
   return new Map(
     Array.from(Map.groupBy(groupedOptions, ([key]) => key).values(), (usages) => {
       const usagesPerDescription = [...Map.groupBy(usages, ([, option]) => describeOption(option)).values()];
@@ -133,11 +141,21 @@ function renderCommand(
             .map(({ name, about }) => `- ${formatInlineCode(name)}: ${escapeMarkdown(about)}`)
             .join('\n'),
         ]),
-    ...(ownOptions.length === 0 ? [] : [formatOptionTable(ownOptions)]),
+    ...renderOwnOptions(ownOptions),
     ...(sharedGroupLinks.length === 0 ? [] : [`Shared options: ${sharedGroupLinks.join(', ')}.`]),
     formatCodeBlock('sh', formatExamples(command, '')),
     ...('json' in command.options ? [renderJsonOutputTypes(command.name, outputs)] : []),
   ];
+}
+
+/** Renders one table, or one for each group if the command has groups of its own. */
+function renderOwnOptions(options: readonly NamedOption[]): string[] {
+  if (options.length === 0) return [];
+  if (options.every(([, { group }]) => group === undefined || isSharedGroup(group)))
+    return [formatOptionTable(options)];
+  return Array.from(Map.groupBy(options, ([, { group }]) => formatOptionGroupHeading(group))).flatMap(
+    ([heading, optionsOfGroup]) => [`${heading}:`, formatOptionTable(optionsOfGroup)],
+  );
 }
 
 function renderJsonOutputTypes(command: string, outputs: readonly JsonOutput[]): string {

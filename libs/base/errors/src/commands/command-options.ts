@@ -8,16 +8,15 @@ type Lists<Name extends string> = { readonly [Key in Name]?: string | readonly s
 
 export interface CommandArguments {
   setup: readonly [];
-  init: readonly [string?];
-  backup: readonly [];
-  follow: readonly [];
-  import: readonly [string];
-  revert: readonly [string?];
-  restore: readonly [string?, string?];
-  recover: readonly [string?];
-  'write-back': readonly [string, ...string[]];
-  drill: readonly [string?];
+  status: readonly [];
   snapshots: readonly [];
+  'restore-points': readonly [string?];
+  backup: readonly [];
+  revert: readonly [string?];
+  recover: readonly [string?];
+  restore: readonly [string?, string?];
+  confirm: readonly [...string[]];
+  drill: readonly [string?];
   show: readonly [string];
   ls: readonly [string, string?];
   get: readonly [string, ...string[]];
@@ -25,16 +24,11 @@ export interface CommandArguments {
   export: readonly [string, string?];
   diff: readonly [string, string, string?];
   log: readonly [string];
-  'restore-points': readonly [string?];
-  status: readonly [];
-  confirm: readonly [...string[]];
-  audit: readonly [];
-  check: readonly [];
-  repair: readonly [];
-  copy: readonly [...string[]];
-  forget: readonly [...string[]];
-  prune: readonly [];
+  'write-back': readonly [string, ...string[]];
+  import: readonly [string];
   pin: readonly [string];
+  repair: readonly [];
+  audit: readonly [];
   'policy show': readonly [];
   'policy set': readonly [];
   'policy reverse': readonly [];
@@ -45,8 +39,6 @@ export interface CommandArguments {
   'keys rotate': readonly [];
   'keys writer': readonly [];
   'keys maintenance': readonly [];
-  'locks list': readonly [];
-  'locks extend': readonly [];
   'clusters add': readonly [];
   'clusters list': readonly [];
   'clusters remove': readonly [];
@@ -55,55 +47,59 @@ export interface CommandArguments {
   'services api-key': readonly [];
   'services signing-key': readonly [];
   'services sign': readonly [];
+  init: readonly [string?];
+  follow: readonly [];
+  copy: readonly [...string[]];
+  check: readonly [];
+  forget: readonly [...string[]];
+  prune: readonly [];
+  'locks list': readonly [];
+  'locks extend': readonly [];
   completion: readonly [string];
 }
 
 // prettier-ignore
 export interface CommandOptions {
   'setup':
-    & Flags<'allowDelete' | 'retentionOnly' | 'printPolicy' | 'check' | 'remove' | 'yes' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'secondStore' | 'cacert' | 'cert' | 'key' | 'user' | 'passwordFile' | 'heartbeat' | 'notify' | 'interval' | 'hostCredentials' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'writeJoinFile' | 'join' | 'member' | 'sshProgram' | 'keyCommand' | 'storeId'>
+    & Flags<'yes' | 'allowDelete' | 'retentionOnly' | 'check' | 'remove' | 'printPolicy' | 'json' | 'quiet'>
+    & Values<'member' | 'sshProgram' | 'heartbeat' | 'notify' | 'hostCredentials' | 'secondStore' | 'interval' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'cacert' | 'cert' | 'key' | 'user' | 'passwordFile' | 'writeJoinFile' | 'join' | 'store' | 'retryTimeout' | 'cluster' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'endpoints' | 'keyFile' | 'passphraseFile'>;
-  'init':
-    & Flags<'classic' | 'json' | 'quiet'>
-    & Values<'copyKeysFrom' | 'store' | 'retryTimeout' | 'asOf'>
-    & Lists<'recipient' | 'passphraseFile' | 'generateIdentity'>;
-  'backup':
-    & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'verifyChangeLog' | 'requireProof' | 'scheduled' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'attachPreset' | 'attachRoot' | 'proof' | 'fullEvery' | 'keepFor' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
-  'follow':
-    & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'cache' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'interval' | 'hashInterval' | 'attachPreset' | 'attachRoot' | 'proof' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
-  'import':
-    & Flags<'skipHashCheck' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'time' | 'timeZone' | 'attachPreset' | 'attachRoot' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
-  'revert':
-    & Flags<'list' | 'overwriteConflicts' | 'deleteCreated' | 'dryRun' | 'diff' | 'yes' | 'cache' | 'json' | 'quiet'>
-    & Values<'since' | 'until' | 'wait' | 'kubeconfig' | 'context' | 'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'scope' | 'namespace' | 'kind' | 'label' | 'name' | 'by' | 'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
-  'restore':
-    & Flags<'allowRetiredKeys' | 'prefix' | 'markCompacted' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
-  'recover':
-    & Flags<'allowRetiredKeys' | 'rehearse' | 'dryRun' | 'check' | 'requireChecks' | 'fromMember' | 'restoreManifests' | 'undo' | 'yes' | 'otherCluster' | 'acceptDataLoss' | 'dropOtherMembers' | 'keepLeases' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'checkTimeout' | 'sshProgram' | 'recoveryPlan' | 'distribution' | 'member' | 'name' | 'initialCluster' | 'initialAdvertisePeerUrls' | 'dataDir' | 'walDir' | 'bumpRevision' | 'etcdutl' | 'hostRoot' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'ssh' | 'apiServers' | 'rejoin' | 'keyFile' | 'passphraseFile'>;
-  'write-back':
-    & Flags<'prefix' | 'overwrite' | 'deleteExtra' | 'withLeases' | 'makePermanent' | 'dryRun' | 'yes' | 'bypassApiServer' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'resume' | 'targetCluster' | 'encryptionConfig' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'endpoints' | 'keyFile' | 'passphraseFile'>;
-  'drill':
-    & Flags<'allowRetiredKeys' | 'record' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'etcd' | 'etcdutl' | 'probe' | 'probeTimeout' | 'tempDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
+  'status':
+    & Flags<'compact' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'snapshots':
     & Flags<'allowRetiredKeys' | 'forgotten' | 'sizes' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'keyFile' | 'passphraseFile'>;
+  'restore-points':
+    & Flags<'allowRetiredKeys' | 'prefix' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'at' | 'revision' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'backup':
+    & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'verifyChangeLog' | 'requireProof' | 'scheduled' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'attachPreset' | 'attachRoot' | 'proof' | 'fullEvery' | 'keepFor' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
+  'revert':
+    & Flags<'list' | 'overwriteConflicts' | 'deleteCreated' | 'dryRun' | 'diff' | 'yes' | 'cache' | 'json' | 'quiet'>
+    & Values<'since' | 'until' | 'wait' | 'kubeconfig' | 'context' | 'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'scope' | 'namespace' | 'kind' | 'label' | 'name' | 'by' | 'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
+  'recover':
+    & Flags<'rehearse' | 'check' | 'undo' | 'fromMember' | 'restoreManifests' | 'keepLeases' | 'dryRun' | 'yes' | 'acceptDataLoss' | 'otherCluster' | 'dropOtherMembers' | 'requireChecks' | 'allowRetiredKeys' | 'cache' | 'json' | 'quiet'>
+    & Values<'sshProgram' | 'recoveryPlan' | 'name' | 'initialCluster' | 'initialAdvertisePeerUrls' | 'revision' | 'time' | 'bumpRevision' | 'checkTimeout' | 'distribution' | 'member' | 'dataDir' | 'walDir' | 'etcdutl' | 'hostRoot' | 'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'ssh' | 'apiServers' | 'rejoin' | 'keyFile' | 'passphraseFile'>;
+  'restore':
+    & Flags<'allowRetiredKeys' | 'prefix' | 'markCompacted' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'confirm':
+    & Flags<'yes' | 'dryRun' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'drill':
+    & Flags<'allowRetiredKeys' | 'record' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'etcd' | 'etcdutl' | 'probe' | 'probeTimeout' | 'tempDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
   'show':
     & Flags<'allowRetiredKeys' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
@@ -132,45 +128,25 @@ export interface CommandOptions {
     & Flags<'includeNoise' | 'showSecrets' | 'allowRetiredKeys' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
     & Values<'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
-  'restore-points':
-    & Flags<'allowRetiredKeys' | 'prefix' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'at' | 'revision' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
-  'status':
-    & Flags<'compact' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
-  'confirm':
-    & Flags<'yes' | 'dryRun' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
-  'audit':
-    & Flags<'csv' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'from' | 'to' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
-  'check':
-    & Flags<'allowRetiredKeys' | 'readData' | 'quick' | 'last' | 'saveReport' | 'undelete' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'readAllWithin' | 'tempDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
+  'write-back':
+    & Flags<'prefix' | 'overwrite' | 'deleteExtra' | 'withLeases' | 'makePermanent' | 'dryRun' | 'yes' | 'bypassApiServer' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Values<'resume' | 'targetCluster' | 'encryptionConfig' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'endpoints' | 'keyFile' | 'passphraseFile'>;
+  'import':
+    & Flags<'skipHashCheck' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'time' | 'timeZone' | 'attachPreset' | 'attachRoot' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
+  'pin':
+    & Flags<'undo' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'until' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'repair':
     & Flags<'readAll' | 'yes' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'from' | 'tempDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
-  'copy':
-    & Flags<'allowRetiredKeys' | 'dryRun' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'from' | 'to' | 'retryTimeout' | 'cluster' | 'asOf' | 'latest' | 'since' | 'until' | 'keyCommand' | 'storeId' | 'toStoreId' | 'thaw' | 'thawDays' | 'thawPrices' | 'spoolDir' | 'cacheDir'>
-    & Lists<'keyFile' | 'passphraseFile' | 'toKeyFile' | 'toPassphraseFile'>;
-  'forget':
-    & Flags<'dryRun' | 'prune' | 'undo' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'backupInterval' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'label' | 'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
-  'prune':
-    & Flags<'dryRun' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
-    & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
-  'pin':
-    & Flags<'undo' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'until' | 'cacheDir' | 'keyCommand' | 'storeId'>
+  'audit':
+    & Flags<'csv' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'from' | 'to' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'policy show':
     & Flags<'cache' | 'json' | 'quiet'>
@@ -211,14 +187,6 @@ export interface CommandOptions {
     & Flags<'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'output' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
-  'locks list':
-    & Flags<'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'keyCommand' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
-  'locks extend':
-    & Flags<'yes' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'days' | 'keyCommand' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
   'clusters add':
     & Flags<'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'member' | 'sshProgram' | 'cacheDir' | 'keyCommand' | 'storeId'>
@@ -244,6 +212,38 @@ export interface CommandOptions {
   'services sign':
     & Flags<'yes' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'signingKeyFile' | 'keyCommand' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'init':
+    & Flags<'classic' | 'json' | 'quiet'>
+    & Values<'copyKeysFrom' | 'store' | 'retryTimeout' | 'asOf'>
+    & Lists<'recipient' | 'passphraseFile' | 'generateIdentity'>;
+  'follow':
+    & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'cache' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'interval' | 'hashInterval' | 'attachPreset' | 'attachRoot' | 'proof' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
+  'copy':
+    & Flags<'allowRetiredKeys' | 'dryRun' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
+    & Values<'from' | 'to' | 'retryTimeout' | 'cluster' | 'asOf' | 'latest' | 'since' | 'until' | 'keyCommand' | 'storeId' | 'toStoreId' | 'thaw' | 'thawDays' | 'thawPrices' | 'spoolDir' | 'cacheDir'>
+    & Lists<'keyFile' | 'passphraseFile' | 'toKeyFile' | 'toPassphraseFile'>;
+  'check':
+    & Flags<'allowRetiredKeys' | 'readData' | 'quick' | 'last' | 'saveReport' | 'undelete' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'readAllWithin' | 'tempDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'forget':
+    & Flags<'dryRun' | 'prune' | 'undo' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'backupInterval' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'label' | 'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
+  'prune':
+    & Flags<'dryRun' | 'cache' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
+  'locks list':
+    & Flags<'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'keyCommand' | 'storeId'>
+    & Lists<'keyFile' | 'passphraseFile'>;
+  'locks extend':
+    & Flags<'yes' | 'json' | 'quiet'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'days' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'completion': Record<string, never>;
 }
