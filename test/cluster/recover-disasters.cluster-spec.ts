@@ -143,7 +143,8 @@ describe('three kubeadm hosts that the chart backs up', () => {
     await waitForVersion(cp1, NEW_KUBERNETES);
     await writeMarker(cluster, 'after the upgrade');
 
-    const rollBack = `${SIGN_IN}\n${ROLL_BACK!.trim().replace('SNAPSHOT', snapshot)} ${readStoreOptions()}`;
+    const command = ROLL_BACK!.trim().replace('SNAPSHOT', snapshot);
+    const rollBack = `${SIGN_IN}\n${command.replace('--cluster prod', readStoreOptions())}`;
     expect(await runAsOperator(rollBack.replace('--restore-manifests', '--dry-run'))).toMatch(
       /is from Kubernetes 1\.33\.\d+, but cp1 has 1\.34.*--restore-manifests/,
     );

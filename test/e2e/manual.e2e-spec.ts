@@ -111,7 +111,7 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
       'data-dir',
       'restore latest --data-dir etcd-restored --name node-1 --initial-cluster node-1=https://10.0.0.1:2380',
     );
-    await expectOnPage('drills', 'drill', 'drill');
+    await expectOnPage('drills', 'drill', 'drill --cluster prod');
     await expectOnPage('backup', 'status', 'status --max-age 2h');
   });
 

@@ -8,6 +8,7 @@ import {
   startReaper,
   temporaryFolder,
 } from '@etcd-kloset/testing';
+import { text } from '../shipping/support/repository.ts';
 import { runCommand, runJson } from './support/command.ts';
 import { installFakeSsh } from './support/hosts/fake-ssh.ts';
 import { SimulatedHost } from './support/hosts/simulated-host.ts';
@@ -15,6 +16,13 @@ import { expectTranscript } from './support/transcript.ts';
 
 const folder = temporaryFolder();
 const KEY = '/registry/namespaces/default';
+const PAGE = 'docs/disaster-recovery.md';
+
+/** Returns the arguments of each `etcd-kloset` command in the first shell block of a section. */
+function readCommands(heading: string): string[][] {
+  const [, block] = /```sh\n([^]*?)```/.exec(text(PAGE).split(`## ${heading}\n`)[1]!)!;
+  return [...block!.matchAll(/^etcd-kloset (.*?)(?: +#.*)?$/gm)].map(([, line]) => line!.split(' '));
+}
 
 await describeWith(requireEtcd(), 'the recovery in the manual', (tools) => {
   let reaper: Reaper;
@@ -41,24 +49,42 @@ await describeWith(requireEtcd(), 'the recovery in the manual', (tools) => {
 
   it('prints what the pages show after all members have lost their data', async () => {
     const [store, keyFile] = [path.join(folder, 'store'), path.join(folder, 'identity.txt')];
+    const workstation = { ...installFakeSsh(folder), XDG_STATE_HOME: path.join(folder, 'state') };
     const environment = {
-      ...installFakeSsh(folder),
+      ...workstation,
       ETCD_KLOSET_STORE: store,
       ETCD_KLOSET_CLUSTER: 'prod',
       ETCD_KLOSET_KEY_FILE: keyFile,
     };
+    /** Runs a section's commands without the variables of the store and the key. @returns their output */
+    const followSection = async (heading: string): Promise<string> => {
+      let output = '';
+      for (const words of readCommands(heading)) {
+        const ownWords = words.map((word) => (word.startsWith("'s3://") ? store : word));
+        if (words[0] === 'recover') ownWords.push('--host-root', '.');
+        const result = await runCommand(ownWords, workstation, folder);
+        expect({ words, ...result }).toEqual(expect.objectContaining({ code: 0 }));
+        output += result.stderr + result.stdout;
+      }
+      return output;
+    };
+    const backUp = (): Promise<unknown> =>
+      runJson(
+        ['backup', '--require-proof', '--attach-preset', 'kubeadm', '--attach-root', hosts[0]!.root],
+        environment,
+      );
     await runJson(['init', store, '--generate-identity', keyFile]);
     for (const host of hosts) await host.put(KEY, 'backed up');
-    await runJson(
-      ['backup', '--require-proof', '--attach-preset', 'kubeadm', '--attach-root', hosts[0]!.root],
-      environment,
-    );
+    await backUp();
     await Promise.all(hosts.map((host) => host.switchOff()));
     for (const host of hosts) {
       rmSync(path.join(host.root, 'var/lib/etcd/member'), { recursive: true });
       host.switchOn();
     }
     for (const host of hosts) expect(await host.get(KEY)).toBe('');
+
+    await followSection('Before you start');
+    expect(await followSection('Diagnose the cluster')).toContain('Recover the newest stored write');
 
     const line = 'recover latest --ssh cp1,cp2,cp3 --yes';
     const { code, stdout, stderr } = await runCommand([...line.split(' '), '--host-root', '.'], environment);
@@ -67,7 +93,9 @@ await describeWith(requireEtcd(), 'the recovery in the manual', (tools) => {
     const examples = { ' --host-root .': '' };
     expectTranscript('README.md', 'recover', transcript, examples);
     expectTranscript('docs/kubernetes/kubeadm.md', 'recover', transcript, examples);
-    for (const name of ['diagnosis', 'plan', 'result'])
-      expectTranscript('docs/disaster-recovery.md', name, transcript, examples);
+    for (const name of ['diagnosis', 'plan', 'result']) expectTranscript(PAGE, name, transcript, examples);
+
+    await backUp();
+    expect(await followSection('Protect the cluster again')).toMatch(/ok +backups /);
   });
 });

@@ -1,4 +1,4 @@
-/* Hides the values that often are passwords. The plan's table and its diff share this rule, which docs/revert.md states. */
+/* Hides the values that often are passwords. The plan's table and its diff share this rule, which docs/reference/revert.md states. */
 import {
   isObject,
   type Json,
