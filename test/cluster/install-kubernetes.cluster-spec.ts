@@ -1,27 +1,38 @@
+import { addValues, readFirstValues } from '../shipping/support/manual-values.ts';
+import { S3_CREDENTIALS } from './support/minio.ts';
 import { useCluster } from './support/test-cluster.ts';
 import { waitFor } from './support/wait.ts';
 import { fillPlaceholders, prepareForChart, readCommands, runInRepository } from './support/workstation.ts';
 
 const PAGE = 'docs/services/kubernetes.md';
-const [generateKey, writeValues, install, test, breakBackup] = readCommands(PAGE, 'Install with Helm') as [
-  string,
+const CHART_PAGE = 'docs/services/chart.md';
+const CLUSTERS_PAGE = 'docs/services/add-clusters.md';
+const WATCH_PAGE = 'docs/services/watch.md';
+const WORKSTATION_PAGE = 'docs/services/workstation.md';
+const [generateKey, writeValues, install, readLog] = readCommands(PAGE, 'Install with Helm') as [
   string,
   string,
   string,
   string,
 ];
+const [test] = readCommands(PAGE, 'Test the installation') as [string];
+const [forwardPort, connect] = readCommands(PAGE, 'Connect to the API') as [string, string];
 const STORE = fillPlaceholders(
-  "--store 's3://etcd-backups/main?region=eu-central-1' --key-file ~/etcd-owner.key",
+  "--store 's3://etcd-backups/main?region=eu-central-1' --key-file ~/etcd-owner.key --cluster kubernetes",
 );
 const VERIFIED = /^ok +Backup of kubernetes: snapshot \S+, revision \d+, proof: proven$/m;
 const GENERATED = ['redis', 'api-keys', 'definitions', 'writer-key', 'keeper-key'].map(
   (name) => `etcd-kloset-${name}`,
 );
 
-// The tests build on each other, in the order of the page.
-describe('the commands of the Kubernetes installation page', () => {
+// The tests build on each other, in the order of the pages.
+describe('the commands of the chapters for a fleet, and of the chart’s page', () => {
   const cluster = useCluster({ controlPlanes: 1 }, { shared: true });
   const sh = (script: string): Promise<string> => runInRepository(cluster().desk, script);
+  /** Runs commands that call the API, while its port is forwarded. */
+  const withApi = (script: string): Promise<string> =>
+    sh(`${forwardPort.trim()} >/dev/null 2>&1 & trap "kill $!" EXIT
+      curl -fsS --retry 30 --retry-delay 1 --retry-connrefused 127.0.0.1:8080/healthz >/dev/null\n${connect}${script}`);
   const readSecrets = (): Promise<string> =>
     cluster().kubectl(`-n etcd-kloset get secrets ${GENERATED.join(' ')} -o 'jsonpath={.items[*].data}'`);
   const countSnapshots = async (): Promise<number> =>
@@ -43,7 +54,7 @@ describe('the commands of the Kubernetes installation page', () => {
   });
 
   it('print the recovery sheet without `helm test`', async () => {
-    const output = await sh(readCommands(PAGE, 'Argo CD and Flux')[0]!);
+    const output = await sh(readCommands(CHART_PAGE, 'Argo CD and Flux')[0]!);
     expect(output).toMatch(VERIFIED);
     expect(output).toContain('Recovery sheet for the cluster kubernetes');
   });
@@ -57,8 +68,30 @@ describe('the commands of the Kubernetes installation page', () => {
     );
   });
 
+  it('add a cluster with its host files, and restore it on the workstation', async () => {
+    // The only cluster of this test is registered a second time, as `prod`.
+    const host = cluster().controlPlanes[0]!;
+    const define = readCommands(CLUSTERS_PAGE, 'Define the cluster').join('');
+    await sh(define.replace(/endpoints: .*\]/, `endpoints: ["https://${host.address}:2379"]`));
+    const registered = await withApi(readCommands(CLUSTERS_PAGE, 'Register the cluster').join(''));
+    expect(registered).toContain('{"state":"committed","proof":"proven"}');
+    const [createKey, backUp] = readCommands(CLUSTERS_PAGE, 'Back up the host files');
+    await withApi(createKey!);
+    const variables = Object.entries(S3_CREDENTIALS).map((pair) => pair.join('='));
+    const snapshot =
+      await host.sh(`cd /root; PATH=$(echo /share/etcd-kloset-*-linux-*/):$PATH; export ${variables.join(' ')}
+      ${/^STORE=.*/m.exec(connect)![0]}\n${backUp!.trim()} --json`);
+    expect(snapshot).toContain('pki/ca.key');
+
+    const headings = ['Save the recovery sheet', 'Remember the cluster', 'Restore a snapshot file'];
+    const prepare = headings.flatMap((heading) => readCommands(WORKSTATION_PAGE, heading)).join('');
+    await withApi(prepare.replace('cp1,cp2,cp3', 'cp1'));
+    await withApi('kloset -X DELETE "$KLOSET_API/clusters/prod"; etcd-kloset clusters remove --cluster prod');
+  });
+
   it('report a failed backup to Slack', async () => {
-    await sh(breakBackup);
+    const [breakBackup, retire] = readCommands(WATCH_PAGE, 'See a failure in Slack');
+    await withApi(breakBackup!);
     const message = await waitFor(
       'the failure in Slack',
       () => sh("grep -m1 'broken.*127.0.0.1:1 refuses connections' ~/slack.jsonl"),
@@ -68,6 +101,15 @@ describe('the commands of the Kubernetes installation page', () => {
       text: expect.stringContaining('Backup failed: etcd does not answer (cluster "broken")') as string,
       blocks: expect.any(Array) as unknown[],
     });
+    await withApi(retire!);
+  });
+
+  it('add a heartbeat with an upgrade', async () => {
+    const values = addValues(readFirstValues(), WATCH_PAGE);
+    for (const webhook of values.config.webhooks) webhook['allowPrivate'] = true;
+    await cluster().desk.writeFile('etcd-kloset-values.yaml', fillPlaceholders(JSON.stringify(values)));
+    await sh(readCommands(WATCH_PAGE, 'Add a heartbeat')[0]!);
+    expect(await sh(test)).toContain('Notification to heartbeat: delivered');
   });
 
   it('fail, and create no second store, when a reinstallation names the wrong store', async () => {
@@ -77,8 +119,7 @@ describe('the commands of the Kubernetes installation page', () => {
     await expect(sh(`${install.trim()} --set 'config.stores.main.url=${url}' --timeout 90s`)).rejects.toThrow(
       /deadline exceeded|timed out/,
     );
-    const [readLog] = readCommands(PAGE, 'Upgrade, uninstall and reinstall');
-    await waitFor('the cause in the log', async () => (await sh(readLog!)).includes('There is no store in'));
+    await waitFor('the cause in the log', async () => (await sh(readLog)).includes('There is no store in'));
     expect(await sh(`! ${test}`)).toMatch(/^FAILED +Backup of kubernetes: .*mistyped/m);
   });
 
@@ -95,7 +136,7 @@ describe('the commands of the Kubernetes installation page', () => {
     const services = ['api', 'snapshotWorker', 'chunkWorker', 'storageWriter', 'follower'];
     const smaller = [...services.map((name) => `${name}.replicaCount=1`), 'redis.persistence.enabled=false'];
     await sh(
-      `${readCommands(PAGE, 'Move to separate workers')[0]!.trim()} --timeout 10m --set ${smaller.join(',')}`,
+      `${readCommands(CHART_PAGE, 'Move to separate workers')[0]!.trim()} --timeout 10m --set ${smaller.join(',')}`,
     );
     expect(await cluster().kubectl('-n etcd-kloset get deployments -o name')).toContain(
       'etcd-kloset-chunk-worker',

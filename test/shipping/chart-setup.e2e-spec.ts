@@ -1,14 +1,13 @@
 import { describeWith, helmTemplate, provideTool } from '@etcd-kloset/testing';
-import { parse } from 'yaml';
 import { parseObjects } from './support/chart.ts';
 import { type Container, type KubeObject, mayReach } from './support/kube-object.ts';
 import { validateObjects } from './support/kube-schemas.ts';
+import { addValues, readFirstValues } from './support/manual-values.ts';
 import { listPods, type Pod } from './support/pods.ts';
-import { text } from './support/repository.ts';
 
 /** The values of the manual's first installation. */
 const VALUES = {
-  ...(parse(/<<'END'\n([^]*?)\nEND/.exec(text('docs/services/kubernetes.md'))![1]!) as object),
+  ...readFirstValues(),
   setup: { recipient: 'age1first\nage1second\n' },
 };
 
@@ -31,6 +30,23 @@ await describeWith(
     it('renders valid objects, and needs no volume for a store on S3', async () => {
       expect(await validateObjects(objects)).toEqual([]);
       expect(objects.filter(({ kind }) => /PersistentVolumeClaim|StatefulSet/.test(kind))).toEqual([]);
+    });
+
+    it('accepts the values that the later chapters add, and mounts the files that they name', async () => {
+      const values = ['docs/services/request-backups.md', 'docs/services/watch.md'].reduce(
+        addValues,
+        readFirstValues(),
+      );
+      const extended = await render(values);
+      const { data } = extended.find(
+        ({ kind, metadata }) => kind === 'Secret' && metadata.name === 'etcd-kloset-webhooks',
+      )!;
+      expect(listSecrets(findPod(extended, 'api'))).toContain('etcd-kloset-webhooks');
+      expect(
+        Object.keys(data!)
+          .map((name) => `/etc/etcd-kloset/webhooks/${name}`)
+          .sort(),
+      ).toEqual(values.config.webhooks.map(({ urlFile }) => urlFile).sort());
     });
 
     it('requests at most 512 MiB for all services, Redis and the setup job together', () => {

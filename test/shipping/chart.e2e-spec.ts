@@ -164,11 +164,11 @@ await describeWith(
       expect(reachesDns(limited, '169.254.25.10')).toEqual(new Set([false]));
     });
 
-    it('names the claim of Redis as docs/services/kubernetes.md does', () => {
+    it('names the claim of Redis as docs/services/chart.md does', () => {
       const { metadata, spec } = everything.find(({ kind }) => kind === 'StatefulSet')!;
       const [claim] = spec!['volumeClaimTemplates'] as [KubeObject];
       const name = `${claim.metadata.name}-${metadata.name}-0`.replace('unnamed', 'etcd-kloset');
-      expect(text('docs/services/kubernetes.md')).toContain(`kubectl -n etcd-kloset patch pvc ${name} `);
+      expect(text('docs/services/chart.md')).toContain(`kubectl -n etcd-kloset patch pvc ${name} `);
     });
 
     it('applies global pod settings to every service, and service settings only to that service', () => {

@@ -7,7 +7,7 @@ import { validateObjects } from './support/kube-schemas.ts';
 import { inRepository, text } from './support/repository.ts';
 
 const kustomize = text('docs/reference/kustomize.md');
-const kubernetes = text('docs/services/kubernetes.md') + kustomize;
+const kubernetes = text('docs/services/kubernetes.md') + text('docs/services/chart.md') + kustomize;
 const operations = text('docs/reference/compose.md') + text('docs/services/operations.md') + kubernetes;
 const runbook = text('docs/runbook.md');
 const headings = [...runbook.matchAll(/^#+ (.+)$/gm)].map(([, heading]) => heading!);

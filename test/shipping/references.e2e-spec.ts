@@ -57,7 +57,7 @@ await describeWith(buildKustomizations(), 'references between Kubernetes objects
   it.each(listSecretReferences(kustomizations))(
     'lead to a Secret that the manual shows how to create: $name, $key',
     ({ name, key }) => {
-      const operations = text('docs/services/kubernetes.md') + text('docs/reference/kustomize.md');
+      const operations = text('docs/services/chart.md') + text('docs/reference/kustomize.md');
       expect(operations).toMatch(new RegExp(`create secret generic ${name}\\b`));
       if (key !== undefined)
         expect(operations).toMatch(new RegExp(`--from-(file|literal)=['"]?${key.replace('.', '\\.')}\\b`));

@@ -3,15 +3,14 @@ import { type Host, type ShellResult } from './hosts.ts';
 import { type TestCluster } from './test-cluster.ts';
 import { readCommands, runInRepository } from './workstation.ts';
 
-const [generateKey, writeValues, install, test] = readCommands(
-  'docs/services/kubernetes.md',
-  'Install with Helm',
-);
+const PAGE = 'docs/services/kubernetes.md';
+const [generateKey, writeValues, install] = readCommands(PAGE, 'Install with Helm');
+const [test] = readCommands(PAGE, 'Test the installation');
 
 const FOLLOW_AND_RETENTION = '--set kubeadm.cluster.follow=10s,config.stores.main.retention.keepHourly=48';
 
 /**
- * Installs the chart as printed, with its Slack webhook. Continuous backup and retention are set as in the page's table.
+ * Installs the chart as printed, with its Slack webhook. Continuous backup and retention are set as the manual describes.
  *
  * @param node the node for all pods
  * @returns the recovery sheet that `helm test` printed

@@ -61,6 +61,6 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the guides for
     await site.jump(3 * HOUR_MS);
     const findProblem = async () => (await site.listProblems()).find(({ code }) => code === 'backup.too-old');
     await site.until('the RPO is missed', async () => (await findProblem()) !== undefined);
-    expectTranscript('docs/services/monitoring.md', 'problem', formatJson(await findProblem()));
+    expectTranscript('docs/services/watch.md', 'problem', formatJson(await findProblem()));
   });
 });

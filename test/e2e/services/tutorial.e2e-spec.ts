@@ -16,18 +16,15 @@ import {
   temporaryFolder,
 } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
-import { inRepository, text } from '../../shipping/support/repository.ts';
+import { inRepository, listShellBlocks, text } from '../../shipping/support/repository.ts';
 import { expectTranscript } from '../support/transcript.ts';
 
 const PAGE = 'docs/services/tutorial.md';
 const folder = temporaryFolder();
 
-const listShellBlocks = (page: string): string[] =>
-  Array.from(text(page).matchAll(/^```sh\n([^]*?)^```$/gm), ([, block]) => block!);
-
 describe('README and the tutorial', () => {
   it('quote the files that the tutorial runs', () => {
-    for (const page of ['README.md', PAGE])
+    for (const page of ['README.md', 'docs/services/request-backups.md'])
       expect(text(page)).toContain(text('docs/examples/consume-events.mjs'));
     expect(text(PAGE)).toContain(text('docs/examples/tutorial.yaml').replace(/^#.*\n/, ''));
   });
