@@ -50,7 +50,7 @@ export const retentionForSchema = z
   .array(
     z.strictObject({
       labels: labelsSchema.meta({
-        description: 'The policy applies to clusters that have all of these labels.',
+        description: 'The rules apply to clusters that have all of these labels.',
       }),
       ...rules,
     }),
