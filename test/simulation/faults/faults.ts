@@ -76,7 +76,7 @@ export const FAULTS: readonly Fault[] = [
     file: 'libs/engine/retention/src/decide-needed.ts',
     original: "yield [snapshot.id, 'requested'];",
     replacement: ';',
-    caughtBy: 'year',
+    caughtBy: 'policies/locked',
   },
   {
     name: 'a mass deletion holds nothing',
@@ -116,7 +116,7 @@ export const FAULTS: readonly Fault[] = [
   {
     name: 'a hold never ends',
     file: 'libs/engine/retention/src/change-log-needs.ts',
-    original: 'Math.min(...continuationsMs);',
+    original: 'continuationsMs.length === 0 ? incidentMs : Math.min(...continuationsMs);',
     replacement: '+now;',
     caughtBy: 'hold/closed',
   },
@@ -146,7 +146,7 @@ export const FAULTS: readonly Fault[] = [
     file: 'libs/engine/retention/src/applied-policy.ts',
     original: 'entry.storedAt <= time',
     replacement: 'entry.time <= time',
-    caughtBy: 'policies/locked',
+    caughtBy: 'policies/late',
   },
   {
     name: 'a restore ignores forgotten bases',

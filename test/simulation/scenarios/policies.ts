@@ -11,7 +11,7 @@ import { noteRequestedBackup, pin, setPolicy } from '../operator.ts';
 import { expectOnlyNeededKept, listVisibleIds } from '../oracle/nothing-else.ts';
 import { drawPolicy } from '../random-policy.ts';
 import { scheduler } from '../runtime/scheduler.ts';
-import { Installation } from './installation.ts';
+import { Installation, POLICY } from './installation.ts';
 import { DAY_MS, HOUR_MS, type Scenario, type Script } from './script.ts';
 
 const DAYS = 28;
@@ -21,6 +21,31 @@ export const POLICIES: Readonly<Record<string, Scenario>> = {
   'policies/locked': (script) => runPolicies(script, true),
   /** Only here does a prune delete at the very edge of the window. */
   'policies/unlocked': (script) => runPolicies(script, false),
+
+  /** The replica forgets snapshots under the old policy, after the owner has strengthened it at the source. */
+  async 'policies/late'(script) {
+    const { world } = script;
+    const replica = world.stores.copy;
+    const installation = new Installation(script);
+    await installation.setUp({ ...POLICY, retention: { last: 1 }, recoveryWindowMs: 0 });
+    for (let day = 0; day < 4; day++) {
+      await installation.work();
+      await script.apply({ type: 'replicate' });
+    }
+    await installation.waitForDay();
+    await world.instantly(() => setPolicy(world, { ...POLICY, retention: { daily: 30 } }));
+    await scheduler.sleep(2 * HOUR_MS);
+    const before = await listVisibleIds(script, replica);
+    await installation.maintainWithoutFailure(replica);
+    script.expect(
+      (await listVisibleIds(script, replica)).length < before.length,
+      'the replica has forgotten nothing',
+    );
+    await installation.waitForDay();
+    await script.apply({ type: 'replicate' });
+    const { incidents } = await world.instantly(() => reviewHistory(replica.cluster()));
+    script.expect(incidents.length === 0, `the replica needs a confirmation: ${incidents[0]?.message}`);
+  },
 };
 
 async function runPolicies(script: Script, isLocked: boolean): Promise<void> {
