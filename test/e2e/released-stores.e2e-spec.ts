@@ -1,6 +1,14 @@
 import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import {
+  clusterByName,
+  openStore,
+  readCredentialRing,
+  readSegmentOutlines,
+  readSummary,
+} from '@etcd-kloset/kloset';
+import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, requireEtcd, RestoredEtcd } from '@etcd-kloset/testing';
 import { runJson, runCommand } from './support/command.ts';
 
@@ -214,6 +222,33 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
     ]);
     const latest = ['get', 'latest', '/app/after', ...store(), '--key-file', at('identity.txt')];
     expect((await runCommand(latest)).stdout).toBe('restore');
+  });
+
+  // The third snapshot follows a restore. A loss of keys after it holds the start of the change log, and prune has deleted a
+  // later part. The API requested the last backup. The programs ran with a clock that was set back by up to 60 days.
+  it('keeps its held restore points, its requesters, its record of expired revisions and its restore', async () => {
+    const [, , beforeLoss, ...later] = open('format-1-expiry');
+    const owner = [...store(), '--key-file', at('identity.txt')];
+    const held = await runCommand([
+      'get',
+      beforeLoss!.snapshot,
+      '/app/marker',
+      '--revision',
+      '1033',
+      ...owner,
+    ]);
+    expect(held.stdout).toBe('held');
+    expect(await runJson(['show', later.at(-1)!.snapshot, ...owner])).toMatchObject({
+      request: { trigger: 'api', requesters: ['test'] },
+    });
+    const ring = await readCredentialRing(at('keeper.key'), 'keeper', () => undefined);
+    const cluster = clusterByName(await openStore(await openStorage(at('store'))), ring, 'prod');
+    expect(await readSegmentOutlines(cluster, new Date(1))).toContainEqual(
+      expect.objectContaining({ after: 1037, to: 1037, lost: [1037, 1038] }),
+    );
+    expect(await readSummary(cluster, beforeLoss!.snapshot)).toMatchObject({
+      restoredTo: { timeline: 1, revision: 31 },
+    });
   });
 
   it('keeps apart the timelines of a rollback, although version 0.1 recorded none', async () => {
