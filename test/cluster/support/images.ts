@@ -33,11 +33,21 @@ interface ImageConfig {
   readonly Cmd?: readonly string[];
 }
 
-/** @returns the path of the archive as the hosts see it, for `Host.importImage` or `docker load` */
-export function buildProductImage(hosts: Hosts, name = PRODUCT_IMAGE): Promise<string> {
+/**
+ * @param repository the folder with the built programs
+ * @returns the path of the archive as the hosts see it, for `Host.importImage` or `docker load`
+ */
+export function buildProductImage(
+  hosts: Hosts,
+  name = PRODUCT_IMAGE,
+  repository = inRepository(),
+): Promise<string> {
   return packImage(hosts, name, async (root, work) => {
     await addProgram(root, process.execPath, 'node');
-    const builder = new StageBuilder(work, { build: linkRepository(work), modules: await installModules() });
+    const builder = new StageBuilder(work, {
+      build: linkRepository(work, repository),
+      modules: await installModules(),
+    });
     for (const [program, file] of await listEtcdPrograms('all')) await addProgram(root, file, program);
     const steps = lineage('all').flatMap((stage) => stage.steps);
     for (const step of steps) {
@@ -128,10 +138,10 @@ async function addProgram(root: string, program: string, name = path.basename(pr
 }
 
 /** The stage `build`, which has the built repository in /src. */
-function linkRepository(work: string): string {
+function linkRepository(work: string, repository: string): string {
   const root = path.join(work, 'built');
   mkdirSync(root);
-  symlinkSync(inRepository(), path.join(root, 'src'));
+  symlinkSync(repository, path.join(root, 'src'));
   return root;
 }
 
