@@ -109,9 +109,7 @@ try {
   console.log(
     `\nThe restore is verified: the new etcd is identical, including the ${NEW_KEYS} keys written after the snapshot.`,
   );
-  console.log(
-    'For a fleet, continue with docs/services/tutorial.md. For one cluster, see docs/getting-started.md.',
-  );
+  console.log('To protect a fleet or one cluster, follow its path in docs/README.md.');
 } finally {
   if (follower !== undefined) await stopProcess(follower);
   await cluster?.stop();

@@ -31,6 +31,8 @@ export default defineConfig({
       ...(REPOSITORY_URL === undefined ? [] : [{ text: 'Source', link: REPOSITORY_URL }]),
     ],
     sidebar: buildSidebar(),
+    // The two paths share chapters, so only a chapter's own last line can say which comes next.
+    docFooter: { prev: false, next: false },
     outline: [2, 3],
     search: { provider: 'local', options: { miniSearch: { searchOptions: { combineWith: 'AND' } } } },
   },

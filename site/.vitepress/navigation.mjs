@@ -6,24 +6,28 @@ import { PAGES, ROOT, toSitePath } from './pages.mjs';
 const read = (page) => readFileSync(path.join(ROOT, page), 'utf8');
 
 /**
- * Each section of the contents is a group. The first link of a numbered line is a chapter, and its other links are
- * that chapter's pages, as are the pages in a folder of the chapter's name. Each link of a bulleted line is an entry.
+ * Each section of the contents is a group. The first link of a list item is a chapter, which keeps the item's number. The
+ * item's other links are that chapter's pages, as are the unlisted pages in a folder of the chapter's name.
  */
 export function buildSidebar() {
   const contents = read('docs/README.md');
   const unlistedPages = PAGES.filter((page) => !listLinkedPages(contents).includes(page));
   const toEntries = (line) => {
-    if (line.startsWith('- ')) return listLinkedPages(line).map(toEntry);
-    if (!/^\d+\. /.test(line)) return [];
+    const [isItem, number = ''] = /^(?:- |(\d+\. ))/.exec(line) ?? [];
+    if (!isItem) return [];
     const [chapter, ...pages] = listLinkedPages(line);
     const folder = chapter.replace(/(\/README)?\.md$/, '/');
     const items = [...pages, ...unlistedPages.filter((page) => page.startsWith(folder))].map(toEntry);
-    return [{ ...toEntry(chapter), ...(items.length > 0 && { items, collapsed: true }) }];
+    const { text, link } = toEntry(chapter);
+    return [{ text: number + text, link, ...(items.length > 0 && { items, collapsed: true }) }];
   };
-  return contents.split(/^## /m).map((section, index) => {
-    const [heading, ...lines] = section.split('\n');
-    return { text: index === 0 ? 'Manual' : heading, items: lines.flatMap(toEntries) };
-  });
+  return contents
+    .split(/^## /m)
+    .slice(1)
+    .map((section) => {
+      const [heading, ...lines] = section.split('\n');
+      return { text: heading, items: lines.flatMap(toEntries) };
+    });
 }
 
 function listLinkedPages(text) {
