@@ -84,16 +84,16 @@ await describeWith(requireEtcd(), 'the recovery in the manual', (tools) => {
     for (const host of hosts) expect(await host.get(KEY)).toBe('');
 
     await followSection('Before you start');
-    expect(await followSection('Diagnose the cluster')).toContain('Recover the newest stored write');
+    const examples = { ' --host-root .': '' };
+    expectTranscript(PAGE, 'diagnosis', await followSection('Diagnose the cluster'), examples);
 
     const line = 'recover latest --ssh cp1,cp2,cp3 --yes';
     const { code, stdout, stderr } = await runCommand([...line.split(' '), '--host-root', '.'], environment);
     expect(code === 0 ? await hosts[2]!.get(KEY) : stderr + stdout).toBe('backed up');
     const transcript = `$ etcd-kloset ${line}\n${stderr}${stdout}`;
-    const examples = { ' --host-root .': '' };
     expectTranscript('README.md', 'recover', transcript, examples);
     expectTranscript('docs/kubernetes/kubeadm.md', 'recover', transcript, examples);
-    for (const name of ['diagnosis', 'plan', 'result']) expectTranscript(PAGE, name, transcript, examples);
+    for (const name of ['plan', 'result']) expectTranscript(PAGE, name, transcript, examples);
 
     await backUp();
     expect(await followSection('Protect the cluster again')).toMatch(/ok +backups /);

@@ -196,7 +196,7 @@ After an interruption the same command resumes. For k3s, RKE2, OpenShift and Tal
   examples: [
     {
       what: 'all hosts, from your workstation',
-      line: 'recover latest --ssh cp1,cp2,cp3 --store s3://backups/etcd --cluster prod --key-file identity.txt',
+      line: 'recover --ssh cp1,cp2,cp3 --store s3://backups/etcd --cluster prod --key-file identity.txt',
     },
     { what: 'the same, for a cluster that this machine remembers', line: 'recover --cluster prod' },
     {
@@ -221,7 +221,7 @@ After an interruption the same command resumes. For k3s, RKE2, OpenShift and Tal
       what: 'roll back a failed Kubernetes upgrade that began at 14:00',
       line: 'recover --time 2026-11-24T13:55:00Z --restore-manifests --ssh cp1,cp2,cp3 --store s3://backups/etcd --key-file identity.txt',
     },
-    { what: 'undo the recovery', line: 'recover --undo' },
+    { what: 'undo the recovery', line: 'recover --ssh cp1,cp2,cp3 --undo' },
   ],
   load: async () => (await import('../actions/recover.ts')).recover,
 });

@@ -157,7 +157,7 @@ If the backups fail with the new settings, the hosts keep their earlier installa
   examples: [
     {
       what: 'three control-plane hosts, from your workstation',
-      line: "setup --ssh cp1,cp2,cp3 --store 's3://etcd-backups/prod?region=eu-central-1' --heartbeat https://hc-ping.com/UUID",
+      line: "setup --ssh cp1,cp2,cp3 --store 's3://etcd-backups/prod?region=eu-central-1' --host-credentials hosts.json",
     },
     {
       what: 'on the host of an etcd under Docker Compose',
@@ -167,7 +167,7 @@ If the backups fail with the new settings, the hosts keep their earlier installa
       what: 'add a second store in cold storage',
       line: "setup --cluster prod --second-store 's3://etcd-archive/prod?region=eu-west-1&chunk-class=GLACIER'",
     },
-    { what: "replace the hosts' credentials", line: 'setup --ssh cp1,cp2,cp3 --host-credentials aws' },
+    { what: "replace the hosts' credentials", line: 'setup --ssh cp1,cp2,cp3 --host-credentials hosts.json' },
     { what: 'on a new host, from cloud-init or Ansible', line: 'setup --join join.json' },
     { what: 'check the installation', line: 'setup --ssh cp1,cp2,cp3 --check' },
   ],
