@@ -155,9 +155,14 @@ await describeWith(
       expect(expected.filter((start) => !requests.some((each) => each.startsWith(start)))).toEqual([]);
     });
 
-    it.each(SCOPES)('are all allowed by the AWS policy for %s', (scope) => {
+    // `setup` makes this one request to learn whether the hosts already have the narrower IAM policy.
+    it.each([
+      ['the whole store', []],
+      ['one cluster', [`s3:PutObject ${STORE}/clusters/.setup-probe/unlocked`]],
+    ])('are allowed by the AWS policy for %s, except a probe that it must deny', (scope, probes) => {
       const policy = buildAwsPolicy(scope, clusterId);
-      expect(recorded.filter((each) => !isAllowed(policy, each))).toEqual([]);
+      const denied = recorded.filter((each) => !isAllowed(policy, each));
+      expect([...new Set(denied.map(({ action, resource }) => `${action} ${resource}`))]).toEqual(probes);
     });
   },
 );
