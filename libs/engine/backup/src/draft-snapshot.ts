@@ -33,6 +33,7 @@ import { compareHashes, buildUnverifiedVerdict, type Verdict } from './3-prove/c
 import { type ChunkSink } from './4-store/chunk-sink.ts';
 import { type RecordOptions } from './5-commit/record-inputs.ts';
 import { renewKeyFileCopies, readParent, type ReadParent } from './4-store/parent-snapshot.ts';
+import { startBackupClock } from './1-take/backup-clock.ts';
 import { describeSourceCluster } from './1-take/describe-source.ts';
 import { getMemberLabel, spoolSnapshotStream } from './1-take/spool-snapshot-stream.ts';
 import { storeChunksAndDraftRecord } from './stream-to-draft.ts';
@@ -174,7 +175,7 @@ async function beginBackup(
   signal: AbortSignal,
   cleanups: (() => unknown)[],
 ): Promise<Backup> {
-  const { progress, note, stageDone, verifyChangeLog, onGap, now = () => new Date() } = options;
+  const { progress, note, stageDone, verifyChangeLog, onGap, now = startBackupClock() } = options;
   const warnings: string[] = [];
   const warn = (sentence: string): void => {
     warnings.push(sentence);
