@@ -87,10 +87,15 @@ export async function expectPromisesKept(
   if (!wasAlone || before.hasUncheckedDamage(/./) || world.hadWrongStoreClock) return;
   // A replica learns a new policy or pin only with the next copy.
   if (store.name !== 'primary' && store.copiedAt < world.decidedAt) return;
-  const taken = [...inventory.pieces.values()].flatMap(({ id, kind }) =>
-    kind === 'segment' ? [] : { id, timeMs: +parseIdTime(id) },
-  );
-  const promisedIds = promises.listSnapshotIds(taken.sort((a, b) => a.timeMs - b.timeMs));
+  const taken = [...inventory.pieces.values()]
+    .flatMap(({ id, kind, isExtraBase }) =>
+      kind === 'segment' ? [] : { id, timeMs: +parseIdTime(id), isExtraBase },
+    )
+    .sort((a, b) => a.timeMs - b.timeMs);
+  // An extra base displaces no scheduled snapshot from a rule. It competes for its own place with the requested backups.
+  const promisedIds = promises
+    .listSnapshotIds(taken.filter(({ isExtraBase }) => isExtraBase !== true))
+    .union(promises.requests.size === 0 ? promises.listSnapshotIds(taken) : new Set<string>());
   const after = new StoreFacts(world, store);
   for (const { id, state } of before.livePieces.filter((each) => each.isIntact && promisedIds.has(each.id))) {
     const answer = await restore(world, store, { snapshot: id });

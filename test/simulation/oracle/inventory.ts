@@ -33,6 +33,8 @@ export interface Piece {
   readonly isFirst?: boolean;
   /** Whether the backup warned that the name may refer to another cluster, or that etcd has lost its data. */
   readonly hasWarned?: boolean;
+  /** Whether a follower took the snapshot only to shorten replays. */
+  readonly isExtraBase?: boolean;
   /** When the process that took the backup started. */
   readonly startedAt?: number;
   /** The earliest time at which the backup may have listed the store. */
@@ -170,7 +172,7 @@ export function compareAge(a: Pick<Piece, 'era' | 'state'>, b: Pick<Piece, 'era'
 function describeSnapshot(
   world: World,
   { writer, writtenAt }: StoredObject,
-  { id, revision, lastUnambiguousId }: SnapshotSummary,
+  { id, revision, lastUnambiguousId, labels }: SnapshotSummary,
 ): Piece {
   const candidates = writer.observations.filter(({ state }) => state.revision === Math.max(1, revision));
   const { state, era, at, disk } =
@@ -195,6 +197,7 @@ function describeSnapshot(
           (file === undefined ? observedAt < at : storedAt! < writer.startedAt),
       ),
     hasWarned: lastUnambiguousId !== undefined,
+    isExtraBase: 'etcd-kloset/extra-base' in labels,
     startedAt: writer.startedAt,
     listedAt: world.commands.has(writer) ? writer.startedAt : at - FOLLOWER_LISTING_LEAD_MS,
     storedAt: writtenAt,
