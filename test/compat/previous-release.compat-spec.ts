@@ -81,7 +81,8 @@ suite('a store that an earlier release has created', () => {
     'keeps every restore point that %s promised, and what it has forgotten stays forgotten',
     async (release) => {
       await createStore(release);
-      await previous('policy', 'set', '--keep-last', '2', '--yes');
+      // Without an interval, the pace of this test would decide whether its backups count as scheduled.
+      await previous('policy', 'set', '--keep-last', '2', '--backup-interval', '1s', '--yes');
       const pinned = await backUp(previous, 'pinned');
       await previous('pin', pinned);
       const forgotten = await backUp(previous, 'forgotten');
