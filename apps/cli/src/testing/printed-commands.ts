@@ -25,7 +25,7 @@ const FIRST_WORDS = [...new Set(allCommands.map(({ name }) => name.split(' ')[0]
 const MENTION = /`(?:sudo \S*\/)?etcd-kloset ([a-z][^`\n]*)`/g;
 /** A command begins a line, or follows a colon, `sudo` or a shell operator. */
 const COMMAND = new RegExp(
-  String.raw`(?:^[ \t]*|(?:(?<!Usage)[:|&;]|\bsudo|\b[Rr]un) +)(?:/opt/etcd-kloset/)?etcd-kloset ((?:${FIRST_WORDS})(?: .*)?)$`,
+  String.raw`(?:^[ \t]*|(?:(?<!Usage)[:|&;]|(?<!\x60)\bsudo|\b[Rr]un) +)(?:/opt/etcd-kloset/)?etcd-kloset ((?:${FIRST_WORDS})(?: .*)?)$`,
   'gm',
 );
 const WORD = /(?:\$'(?:[^'\\]|\\.)*'|'[^']*'|"[^"]*"|\\.|[^\s'"\\])+/g;

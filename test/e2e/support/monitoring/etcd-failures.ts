@@ -91,6 +91,9 @@ function seenByHosts(
       const units = await HostUnits.start(site);
       await cause(site, units);
       expect(await units.monitor()).toEqual([]);
+      // The first round can see an election, or a host that has not reported yet. The jump must not make that look lasting.
+      // A second round can already confirm a lost quorum, though.
+      if (code !== 'etcd.unavailable') expect(await units.monitor()).toEqual([]);
       await site.jump(3.5 * MINUTE_MS);
       expect(await units.monitor()).toEqual([`[${severity.toUpperCase()}] ${title}`]);
       expect(units.lastPing).toBe(severity === 'critical' ? 'fail' : 'success');

@@ -39,7 +39,8 @@ export class Receivers {
       onAuth: ({ username }, _session, done) => done(null, { user: username }),
       onData: (stream, _session, done) =>
         void readText(stream).then((mail) => {
-          receivers.#mails.push(mail);
+          // A long subject is folded.
+          receivers.#mails.push(mail.replaceAll('\r\n ', ' '));
           done();
         }),
     });
