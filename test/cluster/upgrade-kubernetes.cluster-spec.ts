@@ -67,8 +67,8 @@ describe('a chart installation of the previous release', () => {
       gaps: [],
     });
     expect(await callApi(cluster(), 'GET', '/v1/clusters/kubernetes')).toMatchObject({ followSeconds: 10 });
-    expect(
-      (await readSlackMessages(cluster())).filter((each) => /\[(CRITICAL|WARNING)\]/.test(each)),
-    ).toEqual([]);
+    expect(await callApi(cluster(), 'GET', '/v1/problems')).toMatchObject({ items: [] });
+    // Each `helm test` has sent one message.
+    expect(await readSlackMessages(cluster())).toHaveLength(2);
   });
 });

@@ -93,9 +93,10 @@ export async function expectPromisesKept(
     )
     .sort((a, b) => a.timeMs - b.timeMs);
   // An extra base displaces no scheduled snapshot from a rule. It competes for its own place with the requested backups.
-  const promisedIds = promises
-    .listSnapshotIds(taken.filter(({ isExtraBase }) => isExtraBase !== true))
-    .union(promises.requests.size === 0 ? promises.listSnapshotIds(taken) : new Set<string>());
+  const promisedIds = new Set([
+    ...promises.listSnapshotIds(taken.filter(({ isExtraBase }) => isExtraBase !== true)),
+    ...(promises.requests.size === 0 ? promises.listSnapshotIds(taken) : []),
+  ]);
   const after = new StoreFacts(world, store);
   for (const { id, state } of before.livePieces.filter((each) => each.isIntact && promisedIds.has(each.id))) {
     const answer = await restore(world, store, { snapshot: id });
