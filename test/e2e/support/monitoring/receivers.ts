@@ -39,8 +39,8 @@ export class Receivers {
       onAuth: ({ username }, _session, done) => done(null, { user: username }),
       onData: (stream, _session, done) =>
         void readText(stream).then((mail) => {
-          // A long subject is folded.
-          receivers.#mails.push(mail.replaceAll('\r\n ', ' '));
+          // Quoted-printable text breaks long lines.
+          receivers.#mails.push(mail.replaceAll('=\r\n', ''));
           done();
         }),
     });
