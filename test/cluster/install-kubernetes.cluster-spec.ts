@@ -82,6 +82,8 @@ describe('the commands of the chapters for a fleet, and of the chart’s page', 
       await host.sh(`cd /root; PATH=$(echo /share/etcd-kloset-*-linux-*/):$PATH; export ${variables.join(' ')}
       ${/^STORE=.*/m.exec(connect)![0]}\n${backUp!.trim()} --json`);
     expect(snapshot).toContain('pki/ca.key');
+    // The chapter asks for this in its text.
+    await sh('rm ~/prod-writer.key; ssh cp1 rm prod-writer.key');
 
     const headings = ['Save the recovery sheet', 'Remember the cluster', 'Restore a snapshot file'];
     const prepare = headings.flatMap((heading) => readCommands(WORKSTATION_PAGE, heading)).join('');

@@ -38,8 +38,10 @@ describe('an installation of the previous release', () => {
     await Promise.all([installRelease(desk, 'archive'), desk.writeFile('notify.yaml', NOTIFY_FILE)]);
     await runAsOperator(desk, `/share/previous/*/${SETUP!.trimEnd()} --notify notify.yaml`);
 
-    await runAsOperator(desk, 'etcd-kloset setup --ssh cp3');
-    expect(await hosts.host('cp3').sh('journalctl -u etcd-follow -o cat -n 1')).toBe('standing by for cp1');
+    const active = await findActiveHost();
+    const standby = cluster().controlPlanes.findLast((host) => host !== active)!;
+    await runAsOperator(desk, `etcd-kloset setup --ssh ${standby.name}`);
+    expect(await standby.sh('journalctl -u etcd-follow -o cat -n 1')).toBe(`standing by for ${active.name}`);
     await runAsOperator(desk, 'etcd-kloset setup --ssh cp1,cp2,cp3');
     expect(await runAsOperator(desk, 'etcd-kloset setup --cluster prod --check')).not.toContain(
       'copying the program',
