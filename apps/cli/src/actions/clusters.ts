@@ -23,11 +23,15 @@ export const addCluster: Action<typeof clustersAddOptions> = async (invocation) 
     await requireKnownClusterName(store, ring, cluster);
     return { store: toSavedAddress(options.store, store.storage.url), storeId: store.id };
   });
-  // Only `setup` knows the second store. A damaged entry is simply replaced.
+  // Only `setup` knows the second store and what is installed on its hosts. A damaged entry is simply replaced.
   const entries = await listRememberedClusters(environment).catch(() => []);
-  const secondStore = findRememberedCluster(entries, cluster, location.storeId)?.secondStore;
+  const earlier = findRememberedCluster(entries, cluster, location.storeId);
+  const fromSetup = {
+    secondStore: earlier?.secondStore,
+    installation: earlier?.ssh.join() === ssh.join() ? earlier.installation : undefined,
+  };
   await rememberCluster(
-    { cluster, ...location, secondStore, ssh, apiServers, member, sshProgram, ...listKeyFiles(options) },
+    { cluster, ...location, ...fromSetup, ssh, apiServers, member, sshProgram, ...listKeyFiles(options) },
     environment,
   );
   report.done({ cluster, ...location }, () => `this machine remembers ${cluster}; name it with --cluster`);

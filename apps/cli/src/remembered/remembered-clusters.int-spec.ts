@@ -64,6 +64,17 @@ await describeWith(requireEtcd(), 'a workstation that remembers clusters', () =>
     ).toEqual([['prod', expect.stringMatching(/\/a$/), ids['a'], 'a1', 'a2']]);
   });
 
+  it('keeps what setup has recorded about the hosts, unless they change', async () => {
+    const [file] = listFiles() as [string];
+    const readEntry = (): object => JSON.parse(readFileSync(file, 'utf8')) as object;
+    const installation = { atMs: 1, store: '/mnt/backups', memberNames: ['m1', 'm2'] };
+    writeFileSync(file, JSON.stringify({ ...readEntry(), installation }));
+    await add('a', 'prod');
+    expect(readEntry()).toMatchObject({ installation });
+    await run('clusters add --ssh a2,a3 --store a --cluster prod --key-file a.key', folder);
+    expect(readEntry()).not.toHaveProperty('installation');
+  });
+
   it.each([
     '--cluster prd --key-file b.key',
     '--cluster test --key-file a.key',
