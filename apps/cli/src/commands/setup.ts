@@ -114,7 +114,7 @@ export const setupOptions = {
       commandLineOnly: true,
     }),
     printPolicy: flagOption(
-      "only print the IAM policy for the hosts' access key, which needs no credentials",
+      "only print the IAM policy for the hosts' access key; with credentials, it reads the bucket's settings",
       { commandLineOnly: true },
     ),
   }),
