@@ -110,14 +110,14 @@ describe('three kubeadm hosts that the chart backs up', () => {
     const [command] = /etcd-kloset recover [^\n`]*/.exec(
       await waitForMessage(/\[CRITICAL\].*etcd lost its data/),
     )!;
-    const output = await runAsOperator(`${SIGN_IN}\n${command} --ssh cp1,cp2,cp3`);
+    await runAsOperator(`${SIGN_IN}\n${command} --ssh cp1,cp2,cp3`);
     expect(await readMarker(cluster)).toBe('before the loss');
     await expectOneWorkingCluster(cluster, cluster.controlPlanes);
 
     // The follower backs the recovered cluster up by itself.
     await waitForMessage(/\[RESOLVED\].*etcd lost its data/);
     await writeMarkerToChangeLog('after the recovery');
-    await runAsOperator(`${SIGN_IN}\n${/etcd-kloset forget .*/.exec(output)![0]}`);
+    // The recorded recovery ends the hold, so the operator confirms nothing.
     const pruneAfter = new Date().toISOString();
     await callApi(cluster, 'POST', '/v1/stores/main/maintenance/prune');
     const stopped = await waitFor('the prune', async () => {
