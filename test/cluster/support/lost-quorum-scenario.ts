@@ -170,9 +170,10 @@ export function describeLostQuorum(
   });
 
   it('has that run reversed from its safety backup, after retention has forgotten the other snapshots', async () => {
-    // The second restore left one of five keys, so retention stops until the operator accepts that.
-    await expect(runCli('forget --keep-last 1')).rejects.toThrow('etcd-kloset confirm');
-    await runCli('forget --keep-last 1 --accept');
+    // The second restore left one of five keys. The API has recorded that restore, so it causes no hold.
+    expect(JSON.parse(await runCli('forget --keep-last 1 --json'))).toMatchObject({
+      clusters: [{ stopped: null }],
+    });
     expect(await runCli('snapshots --forgotten')).toMatch(/\d{8}t\d{9}z/);
     expect(second.safetyBackup?.pinnedUntil).toBeDefined();
     expect(await runs.restore('reverse', { snapshot: second.safetyBackup!.snapshot })).toMatchObject(
