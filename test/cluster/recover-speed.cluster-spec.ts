@@ -17,6 +17,7 @@ const MEGABYTES = Number(process.env['ETCD_KLOSET_MEGABYTES'] ?? 400);
 const ROUNDS = Number(process.env['ETCD_KLOSET_ROUNDS'] ?? 2);
 /** Each ConfigMap has 100 kB of hexadecimal text, which compresses to a half. */
 const PER_LIST = 100;
+const END_OF_PLAN = 'wait until the cluster works and is backed up';
 
 async function fill(cluster: TestCluster): Promise<void> {
   const readSize = async (): Promise<number> =>
@@ -107,10 +108,10 @@ describe('the time of a recovery', () => {
       async () => {
         rmSync(log, { force: true });
         const running = backups.run(`recover ${snapshot} --ssh cp1,cp2,cp3 --yes 2>/share/recover.log`);
-        // The first step begins right after the confirmation.
+        // With --yes, the plan is confirmed once it is printed. The hosts are prepared before step 1.
         await waitFor(
-          'the first step',
-          () => Promise.resolve(existsSync(log) && readFileSync(log, 'utf8').includes('step 1 of')),
+          'the plan',
+          () => Promise.resolve(existsSync(log) && readFileSync(log, 'utf8').includes(END_OF_PLAN)),
           20,
         );
         const mark = startStopwatch('recover --ssh');
