@@ -4,14 +4,13 @@ import { buildEarlierRelease, PREVIOUS_RELEASE } from '../compat/support/earlier
 import { HOUR_MS, Installation, MINUTE_MS, WORKERS } from '../e2e/support/monitoring/installation.ts';
 import { CHANNELS } from '../e2e/support/monitoring/receivers.ts';
 
-/** Version 0.2.0. */
 const release = await buildEarlierRelease(PREVIOUS_RELEASE);
 const SERVICES: readonly ServiceName[] = ['api', ...WORKERS, 'follower', 'store-keeper', 'drill-worker'];
 const INTERVAL_HOURS = 2;
 
 const site = new Installation();
 
-/** Version 0.2.0 does not know the event `problem.opened`, so a program can subscribe to it only after the upgrade. */
+/** Changes the event that a program subscribes to. The running services reload the configuration. */
 function subscribeProgram(event: 'cluster.overdue' | 'problem.opened'): void {
   site.configure(({ webhooks }) => (webhooks.find(({ name }) => name === 'events')!.events = [event]));
 }
