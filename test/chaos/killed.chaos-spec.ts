@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, globSync, rmSync, statSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -27,6 +27,7 @@ await describeWith(requireEtcd('3.5'), 'backups and restores that get SIGKILL at
     const identity = path.join(folder, 'identity');
     cluster = await EtcdCluster.start();
     env = {
+      TMPDIR: folder,
       ETCD_KLOSET_STORE: store,
       ETCD_KLOSET_IDENTITY_FILE: identity,
       ETCD_KLOSET_CLUSTER: 'chaos',
@@ -123,11 +124,9 @@ await describeWith(requireEtcd('3.5'), 'backups and restores that get SIGKILL at
     return JSON.parse(stdout) as { hash: number; revision: number };
   }
 
-  /**
-   * Lists leftover spool files. There must be none, because they are unlinked as soon as they are created.
-   */
+  /** Lists leftover spool files with data. There must be none, because each is unlinked before its first write. */
   function spoolsLeft(): string[] {
-    return readdirSync(tmpdir()).filter((name) => /^etcd-kloset-[A-Za-z0-9]{6}$/.test(name));
+    return globSync(`${folder}/etcd-kloset-*/*`).filter((file) => statSync(file).size > 0);
   }
 });
 
