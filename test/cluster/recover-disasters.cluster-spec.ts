@@ -110,7 +110,9 @@ describe('three kubeadm hosts that the chart backs up', () => {
     const [command] = /etcd-kloset recover [^\n`]*/.exec(
       await waitForMessage(/\[CRITICAL\].*etcd lost its data/),
     )!;
-    await runAsOperator(`${SIGN_IN}\n${command} --ssh cp1,cp2,cp3`);
+    expect(await runAsOperator(`${SIGN_IN}\n${command} --ssh cp1,cp2,cp3`)).toMatch(
+      /Open problems, as in `status`:\s+etcd lost its data: kubernetes was at/,
+    );
     expect(await readMarker(cluster)).toBe('before the loss');
     await expectOneWorkingCluster(cluster, cluster.controlPlanes);
 

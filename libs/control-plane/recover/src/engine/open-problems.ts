@@ -84,5 +84,6 @@ function warnOfUnknownAlarms({ report }: Session, reason: string): void {
 }
 
 function formatProblem({ code, cause }: Problem): string {
-  return `${PROBLEM_KINDS[code].title}. ${cause}`;
+  const { title } = PROBLEM_KINDS[code];
+  return cause.startsWith(title) ? cause : `${title}. ${cause}`;
 }
