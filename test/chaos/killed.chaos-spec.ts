@@ -27,7 +27,7 @@ await describeWith(requireEtcd('3.5'), 'backups and restores that get SIGKILL at
     const identity = path.join(folder, 'identity');
     cluster = await EtcdCluster.start();
     env = {
-      TMPDIR: folder,
+      ETCD_KLOSET_SPOOL_DIR: folder,
       ETCD_KLOSET_STORE: store,
       ETCD_KLOSET_IDENTITY_FILE: identity,
       ETCD_KLOSET_CLUSTER: 'chaos',
