@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -49,6 +49,24 @@ it('a recovery starts etcd from a manifest with any name, but never without data
   await mkdir(path.join(root, 'var/lib/etcd/member'), { recursive: true });
   await startEtcd({ hostFileSystem: { root }, member, signal });
   expect(await readdir(path.join(root, MANIFESTS))).toEqual(['10-store.yaml']);
+});
+
+it("a recovery restarts the kubelet before it returns etcd's manifest", async () => {
+  await stopEtcdAndControlPlane({ hostFileSystem: { root }, member, signal });
+  const manifestFolder = path.join(root, MANIFESTS);
+  const manifests = [path.join(manifestFolder, '10-store.yaml')];
+  const systemctl = `#!/bin/sh\necho "$*:" $(/bin/ls ${manifestFolder}) >>${root}/calls\n`;
+  await writeFile(path.join(root, 'systemctl'), systemctl, { mode: 0o755 });
+  await mkdir(path.join(root, 'member'));
+  const { PATH } = process.env;
+  process.env['PATH'] = root;
+  await startEtcd({
+    hostFileSystem: { root: '/' },
+    member: { ...member, dataDir: root, manifestFolder, manifests },
+    signal,
+  }).finally(() => (process.env['PATH'] = PATH));
+  expect(await readFile(path.join(root, 'calls'), 'utf8')).toBe('daemon-reload:\nrestart kubelet:\n');
+  expect(await readdir(manifestFolder)).toEqual(['10-store.yaml']);
 });
 
 it('a recovery starts the controller manager only after the wait for the API server', async () => {

@@ -150,14 +150,17 @@ export async function startEtcd({ hostFileSystem, member, signal }: MemberContex
       advice: 'Check that its disk is mounted.',
     });
   }
+  if (member.manifests.length > 0) await restartKubelet(hostFileSystem, signal);
   // etcd's own manifest is the last in the list.
   const etcdManifest = member.unit === undefined ? member.manifests.at(-1) : undefined;
   if (etcdManifest !== undefined) await enableStaticPod(hostFileSystem, member, etcdManifest);
-  if (member.manifests.length > 0) await restartKubelet(hostFileSystem, signal);
   if (member.unit !== undefined) await unblockAndStartUnit(hostFileSystem, member.unit, signal);
 }
 
-/** The kubelet remembers crashes of the old pods, and would delay their start by up to five minutes. */
+/**
+ * The kubelet remembers crashes of the old pods, and would delay their start by up to five minutes. Call this before
+ * the manifests return: if the kubelet ends while it creates a pod, containerd can refuse that pod for a minute.
+ */
 export async function restartKubelet(hostFileSystem: HostFiles, signal: AbortSignal): Promise<void> {
   if (!runsOnHostItself(hostFileSystem)) return;
   // The recovery may have restored the kubelet's unit.
