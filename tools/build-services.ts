@@ -119,6 +119,19 @@ class BuildResult {
   }
 }
 
+/** esbuild keeps the comments of class members, which are 9 MB in the generated part of the Kubernetes client. */
+const withoutKubernetesApiDocs: Plugin = {
+  name: 'without-kubernetes-api-docs',
+  setup(builder) {
+    builder.onLoad({ filter: /@kubernetes\/client-node\/dist\/gen\/.*\.js$/ }, async ({ path: file }) => ({
+      // The line breaks stay, so that the source map is still correct.
+      contents: (await readFile(file, 'utf8')).replace(/^ *\/\*\*[^]*?\*\//gm, (comment) =>
+        comment.replace(/[^\n]+/g, ''),
+      ),
+    }));
+  },
+};
+
 async function bundle(entryPoints: Record<string, string>, folders: readonly string[]): Promise<BuildResult> {
   const { metafile, outputFiles } = await build({
     absWorkingDir: root,
@@ -130,7 +143,7 @@ async function bundle(entryPoints: Record<string, string>, folders: readonly str
     format: 'esm',
     platform: 'node',
     target: 'node24',
-    plugins: [httpWithoutFetch, keepPackagesExternal(folders)],
+    plugins: [httpWithoutFetch, withoutKubernetesApiDocs, keepPackagesExternal(folders)],
     ...WITH_COMMONJS,
     // Errors and Nest providers are identified by their class names.
     keepNames: true,
