@@ -11,6 +11,12 @@ import { requirePrograms, startDemo } from './support/services.ts';
 
 const FOLDER = 'docs/pictures';
 const SIZE = { width: 1280, height: 720 };
+/** Gives the demo's temporary folder, which commands name as the store, the same name in all pictures. */
+const RENAME_DEMO_FOLDER = String.raw`{
+  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  while (texts.nextNode())
+    texts.currentNode.data = texts.currentNode.data.replace(/\/[\w./-]*\/healthy-demo\b/g, '/srv/etcd-kloset');
+}`;
 
 interface Picture {
   readonly name: string;
@@ -114,6 +120,7 @@ try {
       await act?.(page);
       // Let animations finish.
       await page.waitForTimeout(1000);
+      await page.evaluate(RENAME_DEMO_FOLDER);
       const file = path.join(FOLDER, `${name}${schemes.length > 1 ? `-${colorScheme}` : ''}.webp`);
       const devtools = await page.context().newCDPSession(page);
       const { data } = await devtools.send('Page.captureScreenshot', { format: 'webp', quality: 85 });
