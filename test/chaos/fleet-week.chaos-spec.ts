@@ -125,6 +125,18 @@ async function awaitNightlyBackups(): Promise<void> {
     });
 }
 
+/** The store keeper's timer runs in real time too. Without these requests, maintenance could look three days late. */
+async function runNightlyMaintenance(): Promise<void> {
+  const route = '/v1/stores/main/maintenance';
+  for (const task of ['prune', 'check'] as const) {
+    await site.call('POST', `${route}/${task}`);
+    await site.until(`the ${task}`, async () => {
+      const status = await site.call<components['schemas']['Maintenance']>('GET', route);
+      return status[task].state === 'idle';
+    });
+  }
+}
+
 await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'an ordinary week of a fleet', () => {
   afterAll(async () => {
     await Promise.all([...links.values()].map((link) => link.close()));
@@ -158,6 +170,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'an ordinary we
         await work();
         await site.client.put('/k/0', `day ${index + 1}`);
         await awaitNightlyBackups();
+        await runNightlyMaintenance();
         expected.push(...messages);
         await site.until(`the messages of day ${index + 1}`, () =>
           CHANNELS.every((name) => site.receivers.listTitles(name).length >= listExpected(name).length),
