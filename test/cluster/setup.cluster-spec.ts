@@ -123,8 +123,9 @@ describe('three fresh kubeadm hosts and an empty bucket', () => {
     const listVersions = async (): Promise<string[]> => {
       const listing = await host.sh(`${s3}\ns3 -f '${BUCKET}?versions='`);
       expect(listing).toContain('<IsTruncated>false</IsTruncated>');
+      // The hidden objects are the probes of `setup`, which are not locked.
       const versions = listing.matchAll(
-        /<Version><Key>(prod\/[^.].*?)<\/Key>.*?<VersionId>(.*?)<\/VersionId>/g,
+        /<Version><Key>(prod\/(?!\.|clusters\/\.setup-probe\/).*?)<\/Key>.*?<VersionId>(.*?)<\/VersionId>/g,
       );
       return Array.from(versions, ([, key, id]) => `${key!}?versionId=${id!}`);
     };
