@@ -242,7 +242,7 @@ function expectAtTime(facts: StoreFacts, timeMs: number): Expectation {
     lastOfEra?.state === disk.state;
   // A rollback to the first writes looks like a new installation that repeats them. See ../README.md.
   const isMistakenForDataLoss =
-    !facts.hasDataLoss && facts.hasApparentDataLoss && ofEra.some(({ hasWarned }) => hasWarned === true);
+    facts.hasMistakableRollback && ofEra.some(({ hasWarned }) => hasWarned === true);
   const isUnambiguous =
     !facts.hasForeignBackup &&
     !isMistakenForDataLoss &&

@@ -117,13 +117,15 @@ export class StoreFacts {
     );
   }
 
-  /** Whether there was a data loss, or one of the rollbacks that a backup mistakes for it. ../README.md lists them. */
   get hasApparentDataLoss(): boolean {
+    return this.hasDataLoss || this.hasMistakableRollback;
+  }
+
+  /** Whether there was one of the rollbacks that a backup mistakes for a data loss. ../README.md lists them. */
+  get hasMistakableRollback(): boolean {
     const isNameUndecidable =
       this.hasForeignBackup && this.hasRollback && this.damagedObjects(/\/tables\//).length > 0;
-    return (
-      this.hasDataLoss || isNameUndecidable || this.#hasUnrecordedRollback || this.#hasAlternatingClusterIds
-    );
+    return isNameUndecidable || this.#hasUnrecordedRollback || this.#hasAlternatingClusterIds;
   }
 
   /** Whether restores switched the cluster id back and forth, like a clone that is backed up in turn with its original. */
@@ -161,7 +163,7 @@ export class StoreFacts {
     return this.livePieces.some((piece) => piece.era > era && piece.isFirst === true);
   }
 
-  /** The snapshot that shows that the cluster has lost the data of the store's first piece, unless an operator has accepted that. */
+  /** The snapshot that shows that the cluster has lost the data of the store's first piece, unless an operator has accepted that or recovered that state. */
   get openDataLoss(): StoredPiece | undefined {
     const snapshots = this.livePieces.filter(({ kind, isIntact }) => kind === 'snapshot' && isIntact);
     const [before, latest] = [snapshots.findLast(({ era }) => era < snapshots.at(-1)!.era), snapshots.at(-1)];
@@ -170,7 +172,8 @@ export class StoreFacts {
       before === undefined ||
       latest === undefined ||
       first === undefined ||
-      this.world.declaredSnapshotIds.size > 0
+      this.world.declaredSnapshotIds.size > 0 ||
+      this.world.recordedEras.has(latest.era)
     )
       return undefined;
     const isFirstLoss = !hasLostData(first.state, before.state);
