@@ -12,13 +12,15 @@ const identify = (name: string) => ({
 interface Faults {
   readonly blank?: readonly string[];
   readonly damaged?: readonly string[];
+  /** These members still answer. */
+  readonly deleted?: readonly string[];
   readonly stopped?: readonly string[];
   readonly expired?: readonly string[];
   readonly alarm?: string;
 }
 
 function diagnose(
-  { blank = [], damaged = [], stopped = [], expired = [], alarm }: Faults,
+  { blank = [], damaged = [], deleted = [], stopped = [], expired = [], alarm }: Faults,
   facts: Partial<ClusterFacts> = {},
 ): Diagnosis {
   const running = NAMES.filter((name) => ![...blank, ...damaged, ...stopped].includes(name));
@@ -35,7 +37,7 @@ function diagnose(
     name,
     member: { ...identify(name), kind: 'systemd', unit: 'etcd.service' },
     state: {
-      data: damaged.includes(name) ? 'the database is truncated' : { revision: 9, members },
+      data: [...damaged, ...deleted].includes(name) ? 'the database is truncated' : { revision: 9, members },
       cluster: running.includes(name) ? cluster : undefined,
       peer: { isRunning: { answer: running.includes(name) ? 'yes' : 'no' } },
       hasQuorum: { answer: running.includes(name) && cluster.quorum ? 'yes' : 'no' },
@@ -87,6 +89,17 @@ describe('a voter whose host is blank', () => {
       { problem: 'lost-data', steps: [{ action: 'Recover from a backup of this cluster' }] },
     ]);
   });
+});
+
+describe('members that still answer after their data was deleted', () => {
+  it.each<Faults>([{ deleted: NAMES }, { deleted: ['cp1', 'cp2'], damaged: ['cp3'] }, { deleted: ['cp2'] }])(
+    'are neither healthy nor a source for a rejoin: %j',
+    (faults) => {
+      const diagnosis = diagnose(faults);
+      expect(listProblems(diagnosis)).toEqual(['unknown']);
+      expect(formatDiagnosis(diagnosis)).toMatch(/data cannot be read.* On cp2, [^]*run this command again/);
+    },
+  );
 });
 
 describe('the diagnosis of several faults', () => {

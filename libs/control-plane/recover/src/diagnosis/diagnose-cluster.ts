@@ -33,6 +33,11 @@ function isExplained(host: DiagnosedHost): boolean {
 
 function diagnoseServingCluster(facts: ClusterFacts, serving: DiagnosedHost): Finding[] {
   const { hosts, blankVoters, backup } = facts;
+  // etcd answers from its open files for some seconds after they were deleted, so its quorum proves nothing.
+  const unreadable = hosts.filter(
+    ({ state }) => state.hasQuorum.answer === 'yes' && typeof state.data === 'string',
+  );
+  if (unreadable.length > 0) return [describeServingWithoutData(unreadable)];
   const { clusterId, members } = serving.state.cluster!;
   const apart = hosts.filter(
     ({ state }) =>
@@ -103,6 +108,19 @@ function diagnoseServingCluster(facts: ClusterFacts, serving: DiagnosedHost): Fi
     });
   }
   return findings;
+}
+
+function describeServingWithoutData(hosts: readonly DiagnosedHost[]): Finding {
+  const causes = hosts.map(({ name, state }) => ` On ${name}, ${describeDamage(state)!}.`);
+  return {
+    problem: 'unknown',
+    detail: `etcd answers on ${formatNames(hosts)}, but its data cannot be read, so it may be about to stop.${causes.join('')}`,
+    remedy: 'investigate',
+    steps: [
+      { action: 'Take a backup while etcd still answers' },
+      { action: "Check that etcd's disk is mounted and readable, and run this command again" },
+    ],
+  };
 }
 
 function listDivergedMembers(

@@ -158,10 +158,10 @@ async function askForOffer(
 
 function describeDataLoss(
   { requestedSource, state: memberState }: SourceChoice,
-  { id, time, revision }: SnapshotSummary,
+  { revision }: SnapshotSummary,
 ): string {
   return (
-    `\nThis etcd has lost data. It is at revision ${formatCount(findHighestMemberRevision(memberState))}, but snapshot ${id} of ${formatTime(time)} has ` +
+    `\nThis etcd has lost data. It is at revision ${formatCount(findHighestMemberRevision(memberState))}, but the backup has ` +
     `revision ${formatCount(revision)}: it started empty after the snapshot, or was rolled back.` +
     `${requestedSource === 'member' ? ' --from-member keeps that loss. Omit it to recover from the backup.' : ''}\n`
   );

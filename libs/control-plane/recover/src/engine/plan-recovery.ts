@@ -5,7 +5,7 @@ import { type OpenedSnapshot, isKubernetesSnapshot } from '@etcd-kloset/snapshot
 import { formatInitialCluster, type InitialCluster } from '@etcd-kloset/restore';
 import { type RevisionBumpChoices, type RestorePlan, type LeaseChoices } from '@etcd-kloset/restore-plan';
 import { type Diagnosis, type Finding } from '../diagnosis/diagnosis.ts';
-import { findHighestMemberRevision, hasLostData } from '../diagnosis/member-revisions.ts';
+import { findHighestMemberRevision, hasLostData, isEmpty } from '../diagnosis/member-revisions.ts';
 import { findHighestRevisionInJournal, createSharedJournalFields } from '../host/journal.ts';
 import { createRecoveryPlan, type PlanChoices, type RecoveryPlan, serializePlan } from '../recovery-plan.ts';
 import { AttachedFiles } from './attached-files.ts';
@@ -236,7 +236,7 @@ function listHostRemarks(
 ): string[] {
   return [
     ...unreachable.map((host) => `Cannot reach ${host.name}: ${host.reason}`),
-    ...(hosts.length > 1 && typeof state.data !== 'string'
+    ...(hosts.length > 1 && typeof state.data !== 'string' && !isEmpty(state)
       ? [`The member on ${name} has the newest data.`]
       : []),
     ...(session.isLocal && journal?.state === 'done'

@@ -144,5 +144,12 @@ export function withOpenStore<Result>(
   work: (session: Session) => Promise<Result>,
 ): Promise<Result> {
   if (session.openedStore !== undefined) return work(session);
-  return session.withStore((store) => work({ ...session, openedStore: store, requireStore: () => store }));
+  const opening = Promise.withResolvers<void>();
+  void session.waitNotices.trackHostWork('the store', opening.promise);
+  return session
+    .withStore((store) => {
+      opening.resolve();
+      return work({ ...session, openedStore: store, requireStore: () => store });
+    })
+    .finally(opening.resolve);
 }
