@@ -104,3 +104,33 @@ describe('recover on one kubeadm host with etcd 3.6, and a worker', () => {
     await expectOneWorkingCluster(cluster, [cp1]);
   });
 });
+
+describe("a kubeadm host on which the operator has moved etcd's manifest away", () => {
+  const getCluster = useCluster({ controlPlanes: 1 });
+
+  it('is repaired by the printed advice, and a recovery restarts its API server', async () => {
+    const cluster = getCluster();
+    const cp1 = cluster.controlPlanes[0]!;
+    const backups = await setUpBackups(cluster);
+    await writeMarker(cluster, 'backed up');
+    await backups.backUp(cp1);
+    const stopEtcd = async (): Promise<void> => {
+      await cp1.sh('mv /etc/kubernetes/manifests/etcd.yaml /root');
+      await waitFor('etcd to stop', async () => (await cp1.trySh('pgrep -x etcd')).code === 1);
+    };
+
+    await stopEtcd();
+    const { stderr } = await backups.run('recover latest --ssh cp1 --dry-run');
+    await cp1.sh(/start etcd again.*\n(.*)/.exec(stderr)![1]!);
+    await writeMarker(cluster, 'after the backup');
+
+    await stopEtcd();
+    const oldApiServer = await cp1.sh('pgrep -x kube-apiserver');
+    expect(listStatuses(await backups.json<RecoverAnswer>('recover latest --ssh cp1 --yes'))).toEqual(
+      ALL_PASSED,
+    );
+    expect(await cp1.sh('pgrep -x kube-apiserver')).not.toBe(oldApiServer);
+    expect(await readMarker(cluster)).toBe('backed up');
+    await expectOneWorkingCluster(cluster, [cp1]);
+  });
+});

@@ -82,6 +82,18 @@ describe('detectEtcdMember on an unusual or broken host', () => {
     }
   });
 
+  it('lists the running control plane of a member whose manifest was moved, and not its old copies', async () => {
+    const apiServer = '/etc/kubernetes/manifests/kube-apiserver.yaml';
+    const { member: running } = await found(KUBEADM_HOST);
+    const { member } = await found({
+      ...WITHOUT_ETCD,
+      '/root/etcd.yaml': KUBEADM_ETCD,
+      '/root/kube-apiserver.yaml': KUBEADM_HOST[apiServer]!,
+    });
+    expect(member?.manifests).toContain(apiServer);
+    expect(member?.manifests).toEqual(running!.manifests.with(-1, '/root/etcd.yaml'));
+  });
+
   it('treats a copy beside the manifest as the same member, and lists both files', async () => {
     const { member } = await found({ ...KUBEADM_HOST, [`${ETCD}.bak`]: KUBEADM_ETCD });
     expect(member?.configuredIn).toBe(ETCD);

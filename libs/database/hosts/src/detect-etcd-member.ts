@@ -1,3 +1,4 @@
+import path from 'node:path';
 import { type ApiServer, findApiServerPod } from './kube-apiserver-settings.ts';
 import { buildHostMember } from './describe-member.ts';
 import { runAndCollectHostError, HostError } from './errors.ts';
@@ -29,6 +30,7 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
     unused: unusedLaunchConfigs,
     apiServer,
     kubeletFolder: staticPodFolder,
+    controlPlaneManifests,
     problems: hostErrors,
     ...remainingScanFields
   } = await scanHost(files);
@@ -39,9 +41,9 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
 
   let launchConfigs = usedLaunchConfigs.filter(matchesRequestedKind);
   if (launchConfigs.length === 0) {
-    launchConfigs = (await findMovedEtcdPods(files, staticPodFolder, searchedPaths)).filter(
-      matchesRequestedKind,
-    );
+    launchConfigs = (await findMovedEtcdPods(files, staticPodFolder, searchedPaths))
+      .filter(matchesRequestedKind)
+      .map((moved) => addActiveManifests(moved, controlPlaneManifests));
     const movedManifestPath = launchConfigs[0]?.configuredIn;
     if (movedManifestPath !== undefined) {
       warnings.push(
@@ -90,6 +92,13 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
   };
 }
 
+/** The control plane may still run after etcd's manifest was moved away. Its manifests take the place of any moved copies. */
+function addActiveManifests(moved: EtcdStart, activeManifests: readonly string[]): EtcdStart {
+  const activeNames = activeManifests.map((file) => path.basename(file));
+  const movedManifests = moved.manifests.filter((file) => !activeNames.includes(path.basename(file)));
+  return { ...moved, manifests: [...activeManifests, ...movedManifests] };
+}
+
 /** Lists the units or manifests of the members that this host runs besides `member`. */
 export async function listOtherEtcdMembers(files: HostFiles, member: HostMember): Promise<string[]> {
   return (await scanHost(files)).used
@@ -110,6 +119,8 @@ interface HostScan {
   readonly apiServer: ApiServer | undefined;
   /** The kubelet's folder of static pod manifests. */
   readonly kubeletFolder: string;
+  /** The manifests in that folder whose pods use etcd. */
+  readonly controlPlaneManifests: readonly string[];
   readonly searchedPaths: readonly string[];
   /** Errors of files that could not be read or parsed. */
   readonly problems: readonly HostError[];
@@ -122,6 +133,7 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
     (await runAndCollectHostError(hostErrors, () => findStaticPodFolder(files))) ??
     '/etc/kubernetes/manifests';
   const manifests = await readManifestFolder(files, staticPodFolder, hostErrors);
+  const controlPlaneManifests = listControlPlaneManifestPaths(manifests);
   const usedLaunchConfigs = [
     ...((await runAndCollectHostError(hostErrors, () => findEtcdPods(files, manifests))) ?? []),
   ];
@@ -142,7 +154,7 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
     const isEnabledOrHasData = isEnabled || (await hasMemberDataFolder(files, launchConfig));
     (isEnabledOrHasData ? usedLaunchConfigs : unusedLaunchConfigs).push({
       ...launchConfig,
-      manifests: listControlPlaneManifestPaths(manifests),
+      manifests: controlPlaneManifests,
     });
   }
   return {
@@ -150,6 +162,7 @@ async function scanHost(files: HostFiles): Promise<HostScan> {
     unused: unusedLaunchConfigs,
     apiServer: (await findApiServerPod(files, manifests, hostErrors)) ?? apiServer,
     kubeletFolder: staticPodFolder,
+    controlPlaneManifests,
     searchedPaths,
     problems: hostErrors,
   };

@@ -1,4 +1,5 @@
 /* The faults of a host that no restore can repair. */
+import path from 'node:path';
 import { formatBytes, formatShellCommand } from '@etcd-kloset/errors';
 import { describeCertificateRenewal } from '../host/expired-certificates.ts';
 import { type DiagnosedHost } from './cluster-facts.ts';
@@ -49,8 +50,16 @@ export function listHostFaults(
 }
 
 export function suggestRestart({ name, member }: Pick<DiagnosedHost, 'name' | 'member'>): RemedyStep {
+  const { manifests, manifestFolder, unit = 'kubelet' } = member;
+  const moved =
+    manifestFolder === undefined
+      ? []
+      : manifests.filter((file) => path.relative(manifestFolder, path.dirname(file)) !== '');
   return {
     action: `On ${name}, start etcd again, and read its log if it fails`,
-    command: `systemctl restart --no-block ${member.unit ?? 'kubelet'}`,
+    command:
+      moved.length === 0
+        ? `systemctl restart --no-block ${unit}`
+        : formatShellCommand(['mv', ...moved, manifestFolder!]),
   };
 }
