@@ -214,7 +214,7 @@ export class PooledStore {
 export function storeTimeoutError(store: string, ms: number): PlatformError {
   return new PlatformError(
     'store.hangs',
-    `The store ${store} has not answered for ${(ms / 1000).toFixed(1)} s.`,
+    `The store ${store} did not answer within ${(ms / 1000).toFixed(1)} s.`,
     {
       advice: 'Check the server or the mount that holds the store.',
       retryable: true,
