@@ -118,11 +118,17 @@ on() {
   within 180 run "$host" systemctl is-active multi-user.target || die "$host did not boot: $(tail -n 3 "$DIR/hosts/$host/boot.log")"
 }
 
+thaw_and_test() { # runc freezes a container while it starts it, and a frozen process survives SIGKILL until it is thawed.
+  local each
+  for each in $(cgroups "$1" | grep freezer); do find "$each" -name freezer.state -exec sh -c 'echo THAWED | tee "$@"' sh {} +; done
+  is_off "$1"
+}
+
 off() {
   local host=$1 pid desk each
   if pid=$(pid_of "$host"); then
     # Killing process 1 kills the whole PID namespace.
-    kill -KILL "$pid"; within 120 is_off "$host" || die "$host does not stop"
+    kill -KILL "$pid"; within 120 thaw_and_test "$host" || die "$host does not stop"
   fi
   if desk=$(pid_of desk); then nsenter -t "$desk" -n ip link del "to-$host" 2>/dev/null || true; fi
   for each in $(cgroups "$host"); do
