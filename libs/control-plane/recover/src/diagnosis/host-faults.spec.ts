@@ -13,4 +13,12 @@ describe('the advice to start a static pod of etcd', () => {
       command,
     );
   });
+
+  it('restarts a distribution that keeps its manifests in a folder of its own', () => {
+    const manifests = ['/var/lib/rancher/rke2/agent/pod-manifests/etcd.yaml'];
+    const member = { manifestFolder: FOLDER, manifests, unit: 'rke2-server.service' };
+    expect(suggestRestart({ name: 'cp1', member: member as unknown as RecoverableMember }).command).toBe(
+      'systemctl restart --no-block rke2-server.service',
+    );
+  });
 });

@@ -50,16 +50,16 @@ export function listHostFaults(
 }
 
 export function suggestRestart({ name, member }: Pick<DiagnosedHost, 'name' | 'member'>): RemedyStep {
-  const { manifests, manifestFolder, unit = 'kubelet' } = member;
+  const { manifests, manifestFolder, unit } = member;
   const moved =
-    manifestFolder === undefined
+    unit !== undefined || manifestFolder === undefined
       ? []
       : manifests.filter((file) => path.relative(manifestFolder, path.dirname(file)) !== '');
   return {
     action: `On ${name}, start etcd again, and read its log if it fails`,
     command:
       moved.length === 0
-        ? `systemctl restart --no-block ${unit}`
+        ? `systemctl restart --no-block ${unit ?? 'kubelet'}`
         : formatShellCommand(['mv', ...moved, manifestFolder!]),
   };
 }
