@@ -88,7 +88,7 @@ describe('detectEtcdMember on an unusual or broken host', () => {
     const { member } = await found({
       ...WITHOUT_ETCD,
       '/root/etcd.yaml': KUBEADM_ETCD,
-      '/root/kube-apiserver.yaml': KUBEADM_HOST[apiServer]!,
+      '/root/kube-apiserver.yaml': KUBEADM_HOST[apiServer],
     });
     expect(member?.manifests).toContain(apiServer);
     expect(member?.manifests).toEqual(running!.manifests.with(-1, '/root/etcd.yaml'));

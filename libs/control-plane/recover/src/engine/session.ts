@@ -144,12 +144,12 @@ export function withOpenStore<Result>(
   work: (session: Session) => Promise<Result>,
 ): Promise<Result> {
   if (session.openedStore !== undefined) return work(session);
-  const opening = Promise.withResolvers<void>();
+  const opening = Promise.withResolvers<undefined>();
   void session.waitNotices.trackHostWork('the store', opening.promise);
   return session
     .withStore((store) => {
-      opening.resolve();
+      opening.resolve(undefined);
       return work({ ...session, openedStore: store, requireStore: () => store });
     })
-    .finally(opening.resolve);
+    .finally(() => opening.resolve(undefined));
 }
