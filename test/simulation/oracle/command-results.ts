@@ -1,5 +1,5 @@
 /* Checks the promises of the maintenance commands. A command is judged only if nothing else has changed the store meanwhile, except a follower. */
-import { type CheckResult, listSnapshots, parseIdTime } from '@etcd-kloset/kloset';
+import { type CheckResult, listSnapshots } from '@etcd-kloset/kloset';
 import { HostProcess } from '../model/host-process.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { type SimulatedStore, type World } from '../world.ts';
@@ -88,8 +88,8 @@ export async function expectPromisesKept(
   // A replica learns a new policy or pin only with the next copy.
   if (store.name !== 'primary' && store.copiedAt < world.decidedAt) return;
   const taken = [...inventory.pieces.values()]
-    .flatMap(({ id, kind, isExtraBase }) =>
-      kind === 'segment' ? [] : { id, timeMs: +parseIdTime(id), isExtraBase },
+    .flatMap(({ id, kind, hostTimeMs, isExtraBase }) =>
+      kind === 'segment' ? [] : { id, timeMs: hostTimeMs!, isExtraBase },
     )
     .sort((a, b) => a.timeMs - b.timeMs);
   // An extra base displaces no scheduled snapshot from a rule. It competes for its own place with the requested backups.
@@ -155,7 +155,8 @@ export async function expectCopied(
       object.name.startsWith('followed/') &&
       world.inventory.isRevoked(target, object),
   );
-  if (ignored !== undefined) world.report('copy counts a segment that the target ignores', ignored.name);
+  if (ignored !== undefined && !world.hadWrongStoreClock)
+    world.report('copy counts a segment that the target ignores', ignored.name);
   const { newestRestorable: newest } = source;
   const copied = new StoreFacts(world, target);
   const isRecent = newest !== undefined && scheduler.now - newest.writtenAt < 6 * 86_400_000;

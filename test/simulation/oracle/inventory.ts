@@ -31,6 +31,8 @@ export interface Piece {
   readonly isForeign: boolean;
   /** Whether the store had no other readable snapshot of a running cluster when this snapshot was taken. */
   readonly isFirst?: boolean;
+  /** The snapshot's time by the clock of its host. Retention orders snapshots by it. */
+  readonly hostTimeMs?: number;
   /** Whether the backup warned that the name may refer to another cluster, or that etcd has lost its data. */
   readonly hasWarned?: boolean;
   /** Whether a follower took the snapshot only to shorten replays. */
@@ -172,7 +174,7 @@ export function compareAge(a: Pick<Piece, 'era' | 'state'>, b: Pick<Piece, 'era'
 function describeSnapshot(
   world: World,
   { writer, writtenAt }: StoredObject,
-  { id, revision, lastUnambiguousId, labels }: SnapshotSummary,
+  { id, time, revision, lastUnambiguousId, labels }: SnapshotSummary,
 ): Piece {
   const candidates = writer.observations.filter(({ state }) => state.revision === Math.max(1, revision));
   const { state, era, at, disk } =
@@ -196,6 +198,7 @@ function describeSnapshot(
           isIntact &&
           (file === undefined ? observedAt < at : storedAt! < writer.startedAt),
       ),
+    hostTimeMs: Date.parse(time),
     hasWarned: lastUnambiguousId !== undefined,
     isExtraBase: 'etcd-kloset/extra-base' in labels,
     startedAt: writer.startedAt,

@@ -131,7 +131,7 @@ export function* judgeAnswer(
 
 /** Whether a warning names an imported file as the source, and that file holds the restored state. No import excuses a wrong time. */
 function isAnnouncedImport(
-  { pieces, world }: StoreFacts,
+  { pieces, newest, world }: StoreFacts,
   { time, revision }: Question,
   answer: Restored,
 ): boolean {
@@ -141,10 +141,13 @@ function isAnnouncedImport(
       ...pieces,
       ...[...world.inventory.pieces.values()].filter(({ storedAt }) => storedAt! < importedAt),
     ].every(({ isForeign, state }) => isForeign || state.revision === 1);
+  // An undated file of an undone restore looks like one of a new restore. See ../README.md.
+  const isAhead = (state: State): boolean => state.revision > (newest?.state.revision ?? Infinity);
   return pieces.some(
-    ({ id, kind, state, storedAt }) =>
+    ({ id, kind, state, storedAt, isUndated, isForeign }) =>
       kind === 'import' &&
-      (time === undefined || (time === 'now' && isOnlyData(storedAt!))) &&
+      (time === undefined ||
+        (time === 'now' && (isOnlyData(storedAt!) || (isUndated && !isForeign && isAhead(state))))) &&
       answer.states.includes(stateAt(state, revision ?? Infinity)) &&
       answer.warnings.some((each) => FROM_IMPORT.test(each) && each.includes(id)),
   );

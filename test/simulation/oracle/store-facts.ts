@@ -173,7 +173,7 @@ export class StoreFacts {
       latest === undefined ||
       first === undefined ||
       this.world.declaredSnapshotIds.size > 0 ||
-      this.world.recordedEras.has(latest.era)
+      this.#wasRecoveredWithoutDataOf(before)
     )
       return undefined;
     const isFirstLoss = !hasLostData(first.state, before.state);
@@ -192,6 +192,15 @@ export class StoreFacts {
       hasLostData(before.state, latest.state)
       ? latest
       : undefined;
+  }
+
+  /** Whether an operator has since recovered a state from before this piece's first write. */
+  #wasRecoveredWithoutDataOf({ era, state }: Piece): boolean {
+    const { etcd, recordedEras } = this.world;
+    return [...recordedEras].some(
+      (recorded) =>
+        recorded > era && hasLostData(state, etcd.periods.find((each) => each.era === recorded)!.disk.state),
+    );
   }
 
   /** The objects of this store, or of the store that it was copied from, that were lost or corrupted. */
