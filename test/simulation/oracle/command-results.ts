@@ -98,7 +98,10 @@ export async function expectPromisesKept(
     ...(promises.requests.size === 0 ? promises.listSnapshotIds(taken) : []),
   ]);
   const after = new StoreFacts(world, store);
-  for (const { id, state } of before.livePieces.filter((each) => each.isIntact && promisedIds.has(each.id))) {
+  // A snapshot from after a data loss counts for a period only if the period has no other.
+  const isPromised = ({ id, isIntact, hasWarned }: StoredPiece): boolean =>
+    isIntact && (hasWarned === true ? promises.listSnapshotIds([]) : promisedIds).has(id);
+  for (const { id, state } of before.livePieces.filter(isPromised)) {
     const answer = await restore(world, store, { snapshot: id });
     if (
       !after.pieces.some((each) => each.id === id) ||
