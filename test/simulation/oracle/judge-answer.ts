@@ -246,8 +246,15 @@ function expectAtTime(facts: StoreFacts, timeMs: number): Expectation {
   // A rollback to the first writes looks like a new installation that repeats them. See ../README.md.
   const isMistakenForDataLoss =
     facts.hasMistakableRollback && ofEra.some(({ hasWarned }) => hasWarned === true);
+  // A clone and its original share one timeline, all of which is then in doubt.
+  const isMistakenForClone =
+    facts.hasAlternatingClusterIds &&
+    facts.livePieces.some(
+      ({ hasWarned, state }) => hasWarned === true && isAncestorOrSelf(disk.state, state),
+    );
   const isUnambiguous =
     !facts.hasForeignBackup &&
+    !isMistakenForClone &&
     !isMistakenForDataLoss &&
     !(facts.hasDataLoss && facts.wasOvertaken(era)) &&
     !facts.isAfterDataLoss(disk.state, era) &&

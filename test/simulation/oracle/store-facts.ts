@@ -125,11 +125,11 @@ export class StoreFacts {
   get hasMistakableRollback(): boolean {
     const isNameUndecidable =
       this.hasForeignBackup && this.hasRollback && this.damagedObjects(/\/tables\//).length > 0;
-    return isNameUndecidable || this.#hasUnrecordedRollback || this.#hasAlternatingClusterIds;
+    return isNameUndecidable || this.#hasUnrecordedRollback || this.hasAlternatingClusterIds;
   }
 
   /** Whether restores switched the cluster id back and forth, like a clone that is backed up in turn with its original. */
-  get #hasAlternatingClusterIds(): boolean {
+  get hasAlternatingClusterIds(): boolean {
     const { periods } = this.world.etcd;
     const clusterIds = [...this.world.inventory.pieces.values()]
       .filter(({ kind, isForeign }) => kind === 'snapshot' && !isForeign)
