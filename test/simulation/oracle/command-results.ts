@@ -98,9 +98,10 @@ export async function expectPromisesKept(
     ...(promises.requests.size === 0 ? promises.listSnapshotIds(taken) : []),
   ]);
   const after = new StoreFacts(world, store);
-  // A snapshot from after a data loss counts for a period only if the period has no other.
+  // The retention rules may pass over a snapshot from after a data loss, so it is required only if it was requested or pinned.
+  const requestedOrPinnedIds = promises.listSnapshotIds([]);
   const isPromised = ({ id, isIntact, hasWarned }: StoredPiece): boolean =>
-    isIntact && (hasWarned === true ? promises.listSnapshotIds([]) : promisedIds).has(id);
+    isIntact && (hasWarned === true ? requestedOrPinnedIds : promisedIds).has(id);
   for (const { id, state } of before.livePieces.filter(isPromised)) {
     const answer = await restore(world, store, { snapshot: id });
     if (

@@ -141,7 +141,7 @@ function isAnnouncedImport(
       ...pieces,
       ...[...world.inventory.pieces.values()].filter(({ storedAt }) => storedAt! < importedAt),
     ].every(({ isForeign, state }) => isForeign || state.revision === 1);
-  // An undated file of an undone restore looks like one of a new restore. See ../README.md.
+  // If an undated file has a higher revision than the last backup, the store cannot show that the file is older. See ../README.md.
   const isAhead = (state: State): boolean => state.revision > (newest?.state.revision ?? Infinity);
   return pieces.some(
     ({ id, kind, state, storedAt, isUndated, isForeign }) =>
@@ -246,7 +246,7 @@ function expectAtTime(facts: StoreFacts, timeMs: number): Expectation {
   // A rollback to the first writes looks like a new installation that repeats them. See ../README.md.
   const isMistakenForDataLoss =
     facts.hasMistakableRollback && ofEra.some(({ hasWarned }) => hasWarned === true);
-  // A clone and its original share one timeline, all of which is then in doubt.
+  // Alternating cluster ids look like a clone with the same name, so the product refuses every time on that timeline.
   const isMistakenForClone =
     facts.hasAlternatingClusterIds &&
     facts.livePieces.some(

@@ -92,7 +92,10 @@ export async function detectEtcdMember(files: HostFiles, givenHost: GivenHost = 
   };
 }
 
-/** The control plane may still run after etcd's manifest was moved away. Its manifests take the place of any moved copies. */
+/**
+ * Adds the control-plane manifests that are still in the kubelet's folder to a member whose own manifest was moved away,
+ * so that a recovery stops those pods too. A moved file with the same name as one of them is left out.
+ */
 function addActiveManifests(moved: EtcdStart, activeManifests: readonly string[]): EtcdStart {
   const activeNames = activeManifests.map((file) => path.basename(file));
   const movedManifests = moved.manifests.filter((file) => !activeNames.includes(path.basename(file)));
@@ -119,7 +122,7 @@ interface HostScan {
   readonly apiServer: ApiServer | undefined;
   /** The kubelet's folder of static pod manifests. */
   readonly kubeletFolder: string;
-  /** The manifests in that folder whose pods use etcd. */
+  /** The manifests of the API server, the controller manager and the scheduler in `kubeletFolder`. */
   readonly controlPlaneManifests: readonly string[];
   readonly searchedPaths: readonly string[];
   /** Errors of files that could not be read or parsed. */

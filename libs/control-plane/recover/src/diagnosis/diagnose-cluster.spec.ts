@@ -12,7 +12,7 @@ const identify = (name: string) => ({
 interface Faults {
   readonly blank?: readonly string[];
   readonly damaged?: readonly string[];
-  /** These members still answer. */
+  /** The members whose data was deleted, but whose etcd still answers. */
   readonly deleted?: readonly string[];
   readonly stopped?: readonly string[];
   readonly expired?: readonly string[];

@@ -33,7 +33,7 @@ function isExplained(host: DiagnosedHost): boolean {
 
 function diagnoseServingCluster(facts: ClusterFacts, serving: DiagnosedHost): Finding[] {
   const { hosts, blankVoters, backup } = facts;
-  // etcd answers from its open files for some seconds after they were deleted, so its quorum proves nothing.
+  // etcd keeps answering for some seconds after its data directory is deleted, so a quorum does not prove that the data exists.
   const unreadable = hosts.filter(
     ({ state }) => state.hasQuorum.answer === 'yes' && typeof state.data === 'string',
   );
