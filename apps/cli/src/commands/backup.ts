@@ -1,5 +1,6 @@
 import { ATTACH_PRESETS } from '@etcd-kloset/hosts/distributions';
 import {
+  apiOptions,
   clusterOption,
   etcdOptions,
   cacheOptions,
@@ -47,6 +48,7 @@ export const labelAndAttachOptions = {
 
 export const backupOptions = {
   ...storeOption,
+  ...apiOptions,
   ...clusterOption,
   ...etcdOptions,
   ...labelAndAttachOptions,

@@ -1,5 +1,6 @@
 import { asRequired } from '../options/option.ts';
 import {
+  apiOptions,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -13,6 +14,7 @@ const cluster = asRequired(clusterOption.cluster);
 
 export const clustersAddOptions = {
   ...storeOption,
+  ...apiOptions,
   cluster,
   ssh: { ...hostOptions.ssh, about: "the cluster's etcd hosts, as ssh destinations" },
   apiServers: hostOptions.apiServers,

@@ -1,5 +1,6 @@
 import { confirmationFlag, flagOption } from '../options/option.ts';
 import {
+  apiOptions,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -10,6 +11,7 @@ import { defineCommand } from './command.ts';
 
 export const confirmOptions = {
   ...storeOption,
+  ...apiOptions,
   ...clusterOption,
   yes: confirmationFlag('confirm the named incidents without asking'),
   dryRun: flagOption('only show the incidents and the plan', { letter: 'n' }),

@@ -1,4 +1,5 @@
 import {
+  apiOptions,
   asOfOption,
   cacheOptions,
   clusterOption,
@@ -37,6 +38,7 @@ export const diffOptions = {
   namespace: { ...objectOptions.namespace, about: 'only objects in this Kubernetes namespace' },
   ...prefixOption,
   ...optionalStoreOption,
+  ...apiOptions,
   ...clusterOption,
   ...asOfOption,
   ...etcdOptions,

@@ -1,4 +1,5 @@
 import {
+  apiOptions,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -13,6 +14,7 @@ import { parseWholeNumber } from '../options/value-parsers.ts';
 /** Options of all commands that read keys from a snapshot. */
 export const inspectOptions = {
   ...storeOption,
+  ...apiOptions,
   ...clusterOption,
   revision: valueOption(
     'N',

@@ -1,4 +1,5 @@
 import {
+  apiOptions,
   asOfOption,
   cacheOptions,
   clusterOption,
@@ -19,6 +20,7 @@ export const logOptions = {
   showSecrets,
   ...objectOptions,
   ...storeOption,
+  ...apiOptions,
   ...clusterOption,
   ...asOfOption,
   ...spoolOption,

@@ -1,5 +1,6 @@
 import { DISTRIBUTION_NAMES } from '@etcd-kloset/hosts/distributions';
 import {
+  apiOptions,
   asOfOption,
   cacheOptions,
   clusterOption,
@@ -170,6 +171,7 @@ export const recoverOptions = {
   }),
   // `--undo` works without a store.
   ...optionalStoreOption,
+  ...apiOptions,
   ...clusterOption,
   ...asOfOption,
   ...cacheOptions,

@@ -1,4 +1,5 @@
 import {
+  apiOptions,
   asOfOption,
   cacheOptions,
   clusterOption,
@@ -13,6 +14,7 @@ import { defineCommand } from './command.ts';
 
 export const restorePointsOptions = {
   ...storeOption,
+  ...apiOptions,
   ...clusterOption,
   ...asOfOption,
   at: valueOption(

@@ -1,4 +1,5 @@
 import {
+  apiOptions,
   asOfOption,
   cacheOptions,
   clusterOption,
@@ -16,6 +17,7 @@ import { snapshotArgument } from './show.ts';
 
 export const restoreOptions = {
   ...storeOption,
+  ...apiOptions,
   ...clusterOption,
   ...asOfOption,
   ...revisionOption,

@@ -1,6 +1,7 @@
 import { confirmationFlag, flagOption, listOption, valueOption } from '../options/option.ts';
 import { selectionOptions } from '../options/selection-options.ts';
 import {
+  apiOptions,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -64,6 +65,7 @@ export const revertOptions = {
   }),
   encryptionConfig: objectOptions.encryptionConfig,
   ...storeOption,
+  ...apiOptions,
   ...clusterOption,
   ...cacheOptions,
   ...keyOptions,

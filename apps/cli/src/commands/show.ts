@@ -1,4 +1,5 @@
 import {
+  apiOptions,
   asOfOption,
   cacheOptions,
   clusterOption,
@@ -16,6 +17,7 @@ export const snapshotArgument: Argument = {
 
 export const showOptions = {
   ...storeOption,
+  ...apiOptions,
   ...clusterOption,
   ...asOfOption,
   ...cacheOptions,

@@ -1,4 +1,5 @@
 import {
+  apiOptions,
   asOfOption,
   cacheOptions,
   clusterOption,
@@ -12,6 +13,7 @@ import { defineCommand } from './command.ts';
 
 export const snapshotsOptions = {
   ...storeOption,
+  ...apiOptions,
   ...clusterOption,
   ...asOfOption,
   label: listOption('KEY=VALUE', 'only snapshots with this label', parseLabel),

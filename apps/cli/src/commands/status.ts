@@ -1,4 +1,5 @@
 import {
+  apiOptions,
   cacheOptions,
   clusterOption,
   keyOptions,
@@ -18,6 +19,7 @@ const retryTimeout: typeof storeOption.retryTimeout = {
 
 export const statusOptions = {
   ...storeOption,
+  ...apiOptions,
   retryTimeout,
   ...clusterOption,
   ...limitOptions,

@@ -8,6 +8,7 @@ export type Completion = 'file' | 'folder' | 'nothing' | readonly string[];
 export const SHARED_GROUPS = [
   'Store',
   'Key',
+  'API',
   'etcd connection',
   'Cold storage',
   'Cache and temporary file',

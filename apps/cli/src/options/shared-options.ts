@@ -10,6 +10,7 @@ import {
   withHelpGroup,
 } from './option.ts';
 import {
+  parseApiUrl,
   parseClusterName,
   parseStoreId,
   parseTimeout,
@@ -39,6 +40,17 @@ export const storeOption = withHelpGroup('Store', {
 
 /** For commands that can do some of their work without a store. */
 export const optionalStoreOption = { ...storeOption, ...withHelpGroup('Store', { store }) } as const;
+
+/** For commands that can use the services' API. Read the key with `readApiKey`. */
+export const apiOptions = withHelpGroup('API', {
+  api: valueOption('URL', "address of the services' API, in place of the store and its key", parseApiUrl),
+  apiKeyFile: valueOption(
+    'FILE',
+    'a file that contains the API key (default: the key in $ETCD_KLOSET_API_KEY)',
+    undefined,
+    { completes: 'file' },
+  ),
+});
 
 export const clusterOption = withHelpGroup('Store', {
   cluster: valueOption('NAME', 'name of the cluster in the store', parseClusterName),

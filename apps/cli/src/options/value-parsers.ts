@@ -99,6 +99,16 @@ export function parseStoreId(text: string): string {
   return id;
 }
 
+/** Returns the API's base address. The manual's `KLOSET_API` ends with `/v1`, so that suffix is accepted too. */
+export function parseApiUrl(text: string): string {
+  const url = URL.parse(text);
+  if (url === null || !['http:', 'https:'].includes(url.protocol))
+    throw new Error('is not an address such as https://backups.example.net');
+  if (url.username + url.password + url.search + url.hash !== '')
+    throw new Error('must not contain a user, a password or parameters');
+  return url.origin + url.pathname.replace(/(\/v1)?\/*$/, '');
+}
+
 export function parseScope(text: string): string {
   if (!/^((helm|flux)\/[^/]+|argocd|namespace|cluster)\/[^/]+$/.test(text))
     throw new Error(

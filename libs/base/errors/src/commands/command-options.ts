@@ -66,35 +66,35 @@ export interface CommandOptions {
     & Lists<'ssh' | 'endpoints' | 'keyFile' | 'passphraseFile'>;
   'status':
     & Flags<'compact' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'maxAge' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill' | 'textfile' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'snapshots':
     & Flags<'allowRetiredKeys' | 'forgotten' | 'sizes' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'keyFile' | 'passphraseFile'>;
   'restore-points':
     & Flags<'allowRetiredKeys' | 'prefix' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'at' | 'revision' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'asOf' | 'at' | 'revision' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'backup':
     & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'verifyChangeLog' | 'requireProof' | 'scheduled' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'attachPreset' | 'attachRoot' | 'proof' | 'fullEvery' | 'keepFor' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'attachPreset' | 'attachRoot' | 'proof' | 'fullEvery' | 'keepFor' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'endpoints' | 'label' | 'attach' | 'keyFile' | 'passphraseFile'>;
   'revert':
     & Flags<'list' | 'overwriteConflicts' | 'deleteCreated' | 'dryRun' | 'diff' | 'yes' | 'cache' | 'json' | 'quiet'>
-    & Values<'since' | 'until' | 'wait' | 'kubeconfig' | 'context' | 'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'since' | 'until' | 'wait' | 'kubeconfig' | 'context' | 'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'scope' | 'namespace' | 'kind' | 'label' | 'name' | 'by' | 'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'recover':
     & Flags<'rehearse' | 'check' | 'undo' | 'fromMember' | 'restoreManifests' | 'keepLeases' | 'dryRun' | 'yes' | 'acceptDataLoss' | 'otherCluster' | 'dropOtherMembers' | 'requireChecks' | 'allowRetiredKeys' | 'cache' | 'json' | 'quiet'>
-    & Values<'sshProgram' | 'recoveryPlan' | 'name' | 'initialCluster' | 'initialAdvertisePeerUrls' | 'revision' | 'time' | 'bumpRevision' | 'checkTimeout' | 'distribution' | 'member' | 'dataDir' | 'walDir' | 'etcdutl' | 'hostRoot' | 'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'sshProgram' | 'recoveryPlan' | 'name' | 'initialCluster' | 'initialAdvertisePeerUrls' | 'revision' | 'time' | 'bumpRevision' | 'checkTimeout' | 'distribution' | 'member' | 'dataDir' | 'walDir' | 'etcdutl' | 'hostRoot' | 'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'apiServers' | 'rejoin' | 'keyFile' | 'passphraseFile'>;
   'restore':
     & Flags<'allowRetiredKeys' | 'prefix' | 'markCompacted' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'asOf' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'confirm':
     & Flags<'yes' | 'dryRun' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'drill':
     & Flags<'allowRetiredKeys' | 'record' | 'cache' | 'json' | 'quiet'>
@@ -102,35 +102,35 @@ export interface CommandOptions {
     & Lists<'keyFile' | 'passphraseFile'>;
   'show':
     & Flags<'allowRetiredKeys' | 'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'ls':
     & Flags<'recursive' | 'long' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet' | 'allowRetiredKeys'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
+    & Values<'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'get':
     & Flags<'manifest' | 'allVersions' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet' | 'allowRetiredKeys'>
-    & Values<'format' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
+    & Values<'format' | 'namespace' | 'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
     & Lists<'recreate' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'find':
     & Flags<'values' | 'ignoreCase' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet' | 'allowRetiredKeys'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
+    & Values<'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
     & Lists<'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'export':
     & Flags<'all' | 'prefix' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet' | 'allowRetiredKeys'>
-    & Values<'output' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
+    & Values<'output' | 'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId' | 'asOf'>
     & Lists<'recreate' | 'namespace' | 'kind' | 'label' | 'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'diff':
     & Flags<'summary' | 'includeNoise' | 'showSecrets' | 'prefix' | 'allowRetiredKeys' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'revision' | 'time' | 'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'revision' | 'time' | 'namespace' | 'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'asOf' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'encryptionConfig' | 'endpoints' | 'keyFile' | 'passphraseFile'>;
   'log':
     & Flags<'includeNoise' | 'showSecrets' | 'allowRetiredKeys' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'namespace' | 'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'namespace' | 'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'asOf' | 'spoolDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'encryptionConfig' | 'keyFile' | 'passphraseFile'>;
   'write-back':
     & Flags<'prefix' | 'overwrite' | 'deleteExtra' | 'withLeases' | 'makePermanent' | 'dryRun' | 'yes' | 'bypassApiServer' | 'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'thawPlan' | 'thawWait' | 'cache' | 'json' | 'quiet'>
-    & Values<'resume' | 'targetCluster' | 'encryptionConfig' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'store' | 'retryTimeout' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'resume' | 'targetCluster' | 'encryptionConfig' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'spoolDir' | 'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'revision' | 'time' | 'thaw' | 'thawDays' | 'thawPrices' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'endpoints' | 'keyFile' | 'passphraseFile'>;
   'import':
     & Flags<'skipHashCheck' | 'cache' | 'json' | 'quiet'>
@@ -189,7 +189,7 @@ export interface CommandOptions {
     & Lists<'keyFile' | 'passphraseFile'>;
   'clusters add':
     & Flags<'cache' | 'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'member' | 'sshProgram' | 'cacheDir' | 'keyCommand' | 'storeId'>
+    & Values<'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'member' | 'sshProgram' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'apiServers' | 'keyFile' | 'passphraseFile'>;
   'clusters list':
     & Flags<'json' | 'quiet'>;
