@@ -34,6 +34,17 @@ const SAMPLES: ClusterRequest[] = [
     schedule: { cron: '0 0 1 1 *', paused: true },
     proof: 'source',
   },
+  {
+    name: 'forwarded',
+    store: 'main',
+    endpoints: ['https://127.0.0.1:1'],
+    portForward: {
+      server: 'https://127.0.0.1:2',
+      pods: [{ endpoint: 'https://127.0.0.1:1', namespace: 'kube-system', name: 'etcd-a' }],
+    },
+    credentials: { apiServerToken: 'token' },
+    schedule: { cron: '0 0 1 1 *', paused: true },
+  },
 ];
 
 interface JsonSchema {
@@ -81,9 +92,10 @@ await describeWith(requireRedis(), 'the fields of a cluster', (program) => {
   const read = async (cluster: string): Promise<ClusterView> =>
     (await call(api, 'readCluster', 200, { params: { cluster } })).body;
 
-  it.each(SAMPLES)('survive a PATCH, a pause and an edit in the console: $name', async (sample) => {
+  it.each(SAMPLES)('survive a PATCH, a pause and an edit in the console: $name', async (request) => {
+    const { credentials: _, ...sample } = request;
     const params = { cluster: sample.name };
-    await call(api, 'createCluster', 201, { body: sample });
+    await call(api, 'createCluster', 201, { body: request });
     expect(await read(sample.name)).toMatchObject({ ...sample, version: 1 });
 
     await call(api, 'patchCluster', 200, { params, body: { labels: { patched: 'yes' } } });

@@ -71,12 +71,22 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   const showApiErrors = (error: unknown): void => showErrors(findFieldErrors(error));
   const connectionTestMutation = useMutation({
     mutationFn: () => {
-      const { endpoints, onlyEndpoints, allowedEndpoints, tls, auth, credentials, followSeconds, proof } =
-        toDefinition(values, cluster);
+      const {
+        endpoints,
+        onlyEndpoints,
+        allowedEndpoints,
+        portForward,
+        tls,
+        auth,
+        credentials,
+        followSeconds,
+        proof,
+      } = toDefinition(values, cluster);
       const body = {
         endpoints: endpoints ?? [],
         onlyEndpoints,
         allowedEndpoints,
+        portForward,
         tls,
         auth,
         credentials,

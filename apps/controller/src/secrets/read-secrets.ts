@@ -10,7 +10,7 @@ import { TargetProblem } from '../target-problem.ts';
 type Kube = Pick<KubeClient, 'find'>;
 
 /** `null` tells the API to remove a stored value. */
-export type TargetCredentials = Record<CredentialField, string | null>;
+export type TargetCredentials = Record<Exclude<CredentialField, `apiServer${string}`>, string | null>;
 
 export interface AttachedSecrets {
   /**
@@ -43,7 +43,7 @@ export async function readCredentials(
       );
     const text = decodeText(bytes) ?? bytes.toString('latin1');
     // As with a password file, the password is the first line.
-    credentials[field as CredentialField] = field === 'password' ? text.split(/[\r\n]/, 1)[0]! : text;
+    credentials[field as keyof TargetCredentials] = field === 'password' ? text.split(/[\r\n]/, 1)[0]! : text;
   }
   return credentials;
 }

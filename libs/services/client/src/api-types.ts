@@ -1723,6 +1723,18 @@ export interface components {
        * @enum {string}
        */
       origin: 'configuration' | 'store' | 'discovered';
+      /** @description Reaches the members by port-forwarding through their Kubernetes API server, and never directly. It needs `credentials.apiServerToken`. `allowedEndpoints` then applies to `server`. */
+      portForward?: {
+        /** @description The pod behind each of the `endpoints`. */
+        pods: {
+          /** @description host:port, http://host:port or https://host:port */
+          endpoint: string;
+          name: string;
+          namespace: string;
+        }[];
+        /** @description The URL of the API server. */
+        server: string;
+      };
       /**
        * @description Which members verify each snapshot by their hash: all voters, the member that was read, or none.
        * @enum {string}
@@ -1758,7 +1770,7 @@ export interface components {
          * @example 2026-11-24T19:31:45.123Z
          */
         certificateExpiresAt?: string;
-        fields: ('ca' | 'cert' | 'key' | 'password')[];
+        fields: ('ca' | 'cert' | 'key' | 'password' | 'apiServerCa' | 'apiServerToken')[];
       };
       /** @description File paths are shown only to administrators. */
       tls?: {
@@ -1914,6 +1926,24 @@ export interface components {
       onlyEndpoints?: boolean;
       /** @description Ignored. */
       readonly origin?: unknown;
+      /** @description Reaches the members by port-forwarding through their Kubernetes API server, and never directly. It needs `credentials.apiServerToken`. `allowedEndpoints` then applies to `server`. */
+      portForward?: {
+        /** @description The pod behind each of the `endpoints`. */
+        pods: {
+          /**
+           * Format: etcd-endpoint
+           * @description host:port, http://host:port or https://host:port
+           */
+          endpoint: string;
+          name: string;
+          namespace: string;
+        }[];
+        /**
+         * @description The URL of the API server.
+         * @example https://10.0.0.10:6443
+         */
+        server: string;
+      };
       /**
        * @description Which members verify each snapshot by their hash: all voters, the member that was read, or none.
        * @default all
@@ -1971,8 +2001,12 @@ export interface components {
       /** @description Ignored. */
       readonly warnings?: unknown;
     };
-    /** @description Stored encrypted and never returned. An omitted field keeps its stored value, and `null` removes it. After a change of the endpoints, the user or the TLS settings, `key` and `password` must be sent again. */
+    /** @description Stored encrypted and never returned. An omitted field keeps its stored value, and `null` removes it. After a change of the endpoints, `portForward`, the user or the TLS settings, `key`, `password` and `apiServerToken` must be sent again. */
     ClusterCredentials: {
+      /** @description The CA certificates that verify `portForward.server`, in PEM form. Default: the system’s CAs. */
+      apiServerCa?: string | null;
+      /** @description The bearer token for `portForward.server`. It needs the verbs `get` and `create` on `pods/portforward` of the pods. */
+      apiServerToken?: string | null;
       /** @description The CA certificates that verify the members, in PEM form. */
       ca?: string | null;
       /** @description The client certificate, in PEM form. */
@@ -2156,6 +2190,7 @@ export interface components {
       name?: unknown;
       objectiveSeconds?: unknown;
       onlyEndpoints?: unknown;
+      portForward?: unknown;
       proof?: unknown;
       requireProof?: unknown;
       schedule?: unknown;
@@ -2270,6 +2305,24 @@ export interface components {
        * @default false
        */
       onlyEndpoints?: boolean;
+      /** @description Reaches the members by port-forwarding through their Kubernetes API server, and never directly. It needs `credentials.apiServerToken`. `allowedEndpoints` then applies to `server`. */
+      portForward?: {
+        /** @description The pod behind each of the `endpoints`. */
+        pods: {
+          /**
+           * Format: etcd-endpoint
+           * @description host:port, http://host:port or https://host:port
+           */
+          endpoint: string;
+          name: string;
+          namespace: string;
+        }[];
+        /**
+         * @description The URL of the API server.
+         * @example https://10.0.0.10:6443
+         */
+        server: string;
+      };
       /**
        * @description Which members verify each snapshot by their hash: all voters, the member that was read, or none.
        * @default all
@@ -6330,6 +6383,24 @@ export interface components {
        * @default false
        */
       onlyEndpoints?: boolean;
+      /** @description Reaches the members by port-forwarding through their Kubernetes API server, and never directly. It needs `credentials.apiServerToken`. `allowedEndpoints` then applies to `server`. */
+      portForward?: {
+        /** @description The pod behind each of the `endpoints`. */
+        pods: {
+          /**
+           * Format: etcd-endpoint
+           * @description host:port, http://host:port or https://host:port
+           */
+          endpoint: string;
+          name: string;
+          namespace: string;
+        }[];
+        /**
+         * @description The URL of the API server.
+         * @example https://10.0.0.10:6443
+         */
+        server: string;
+      };
       /**
        * @description Which members verify each snapshot by their hash: all voters, the member that was read, or none.
        * @default all

@@ -31,10 +31,22 @@ export interface EtcdConnection {
   readonly onlyEndpoints?: boolean;
   /** Patterns of the only addresses to connect to, advertised URLs included: see {@link EndpointFilter}. Default: any. */
   readonly allowedEndpoints?: readonly string[] | undefined;
+  /** Makes every connection go through a Kubernetes API server. `allowedEndpoints` then applies to its address. */
+  readonly portForward?: PortForward | undefined;
   /** Called while connecting for each endpoint that fails although another one works. */
   readonly onUnreachable?: ((error: EtcdError) => void) | undefined;
   /** Cancels all current and future calls of the client. */
   readonly signal?: AbortSignal;
+}
+
+export interface PortForward {
+  /** The URL of the API server. */
+  readonly server: string;
+  /** The pod behind each endpoint. An address without a pod is not contacted. */
+  readonly pods: readonly { readonly endpoint: string; readonly namespace: string; readonly name: string }[];
+  /** The CAs that verify the API server, as PEM text. Default: the system's. */
+  readonly ca?: string | undefined;
+  readonly token: string | undefined;
 }
 
 export interface RevisionLimit {

@@ -31,6 +31,7 @@ export function backsItselfUp({ endpoints }: Pick<ClusterDefinition, 'endpoints'
 const CONNECTION_SETTINGS = [
   'tls',
   'auth',
+  'portForward',
   'credentials',
   'schedule',
   'follow',

@@ -1,9 +1,9 @@
 import * as z from 'zod';
 
-export const CREDENTIAL_FIELDS = ['ca', 'cert', 'key', 'password'] as const;
+export const CREDENTIAL_FIELDS = ['ca', 'cert', 'key', 'password', 'apiServerCa', 'apiServerToken'] as const;
 export type CredentialField = (typeof CREDENTIAL_FIELDS)[number];
 
-/** A cluster's etcd credentials in plain text. */
+/** A cluster's credentials in plain text. */
 export type Credentials = Readonly<Partial<Record<CredentialField, string>>>;
 
 /** Total size of a cluster's attachments. They must also fit into one configuration object when compressed. */
@@ -21,11 +21,19 @@ export const credentialsSchema = z
       'The private key of the client certificate, in PEM form, without a passphrase.',
     ),
     password: credentialSchema(1024, 'The password of `auth.user`.'),
+    apiServerCa: credentialSchema(
+      256 * 1024,
+      'The CA certificates that verify `portForward.server`, in PEM form. Default: the system’s CAs.',
+    ),
+    apiServerToken: credentialSchema(
+      16 * 1024,
+      'The bearer token for `portForward.server`. It needs the verbs `get` and `create` on `pods/portforward` of the pods.',
+    ),
   })
   .meta({
     id: 'ClusterCredentials',
     description:
-      'Stored encrypted and never returned. An omitted field keeps its stored value, and `null` removes it. After a change of the endpoints, the user or the TLS settings, `key` and `password` must be sent again.',
+      'Stored encrypted and never returned. An omitted field keeps its stored value, and `null` removes it. After a change of the endpoints, `portForward`, the user or the TLS settings, `key`, `password` and `apiServerToken` must be sent again.',
   });
 
 /** An attachment's name may have no slash and no leading dot, because it becomes a file name when the attachment is restored. */

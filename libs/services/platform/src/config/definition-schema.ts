@@ -1,4 +1,4 @@
-import { isValidEndpointPattern, parseEndpoint } from '@etcd-kloset/etcd';
+import { isValidEndpointPattern, parseApiServer, parseEndpoint } from '@etcd-kloset/etcd';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { clusterName, storeName } from '@etcd-kloset/jobs/internal';
 import { getUtcOffsetMs } from '@etcd-kloset/timing';
@@ -153,6 +153,31 @@ const endpoints = z
   .default([])
   .meta({ description: 'Client URLs of its members. Omit them for a cluster that backs itself up.' });
 
+const kubernetesName = z
+  .string()
+  .max(253)
+  .regex(/^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/, 'is not the name of a Kubernetes object');
+
+/** Only the API accepts this field, because its token is a stored credential. */
+const portForward = z
+  .strictObject({
+    server: z
+      .string()
+      .max(300)
+      .check(toZodCheck(findApiServerProblem))
+      .meta({ description: 'The URL of the API server.', examples: ['https://10.0.0.10:6443'] }),
+    pods: z
+      .array(z.strictObject({ endpoint: endpointSchema, namespace: kubernetesName, name: kubernetesName }))
+      .min(1)
+      .max(50)
+      .meta({ description: 'The pod behind each of the `endpoints`.' }),
+  })
+  .optional()
+  .meta({
+    description:
+      'Reaches the members by port-forwarding through their Kubernetes API server, and never directly. It needs `credentials.apiServerToken`. `allowedEndpoints` then applies to `server`.',
+  });
+
 const credentialsTag = z.string().min(1).max(200).optional().meta({
   description:
     'Any text that identifies this version of the credentials and attachments. The API returns it to admins, so that a client can tell whether it must send the credentials again.',
@@ -162,6 +187,7 @@ const credentialsTag = z.string().min(1).max(200).optional().meta({
 export const clusterRequestSchema = clusterDefinitionSchema.extend({
   endpoints,
   auth,
+  portForward,
   credentials: credentialsSchema.optional(),
   attachments: attachmentsSchema.optional(),
   credentialsTag,
@@ -176,6 +202,7 @@ export type EditableDefinition = z.output<typeof editableDefinitionSchema>;
 export const storedDefinitionSchema = clusterDefinitionSchema.extend({
   endpoints,
   auth,
+  portForward,
   storedSecrets: storedSecretsSchema.optional(),
   credentialsTag,
 });
@@ -195,6 +222,16 @@ function findEndpointProblem(endpoint: string): string | undefined {
     const { advice = '' } = error;
     const adviceRevealsEndpoint = advice.includes(endpoint.replaceAll(/^[\s"']+|[\s"'/]+$/g, ''));
     return `is not an endpoint of etcd. ${adviceRevealsEndpoint ? 'Write host:port, http://host:port or https://host:port.' : advice}`.trim();
+  }
+}
+
+function findApiServerProblem(server: string): string | undefined {
+  try {
+    parseApiServer(server);
+    return undefined;
+  } catch (error) {
+    if (!isKlosetError(error)) throw error;
+    return 'is not the URL of an API server. Write https://host:port.';
   }
 }
 

@@ -14,8 +14,12 @@ export interface PreviousCredentials {
   readonly decrypt: () => Credentials | Promise<Credentials>;
 }
 
+const SECRET_FIELDS: readonly CredentialField[] = ['key', 'password', 'apiServerToken'];
+const CA_FIELDS = ['ca', 'apiServerCa'] as const;
+const API_SERVER_FIELDS: readonly CredentialField[] = ['apiServerCa', 'apiServerToken'];
+
 /**
- * Combines the credentials of a request with the stored ones that it omits. A stored key or password is never used for
+ * Combines the credentials of a request with the stored ones that it omits. A stored secret is never used for
  * another destination: otherwise anyone who can edit a cluster could have it sent to their own server.
  *
  * @returns the credentials, and the definition with TLS switched on if they include certificates
@@ -31,40 +35,53 @@ export async function mergeCredentials(
     (field) =>
       givenCredentials[field] === undefined &&
       filePathsByCredential[field] === undefined &&
-      (field !== 'password' || requested.auth !== undefined),
+      (field !== 'password' || requested.auth !== undefined) &&
+      (!API_SERVER_FIELDS.includes(field) || requested.portForward !== undefined),
   );
   const storedCredentials = reusedStoredFields.length === 0 ? {} : await previous!.decrypt();
   const mergedCredentials: Partial<Record<CredentialField, string>> = {};
   for (const field of CREDENTIAL_FIELDS) {
     const value = reusedStoredFields.includes(field) ? storedCredentials[field] : givenCredentials[field];
-    if (typeof value === 'string')
-      mergedCredentials[field] = field === 'password' ? value : normalizePem(value);
+    if (typeof value === 'string') mergedCredentials[field] = normalizeCredential(field, value);
   }
   const usesTls = (mergedCredentials.ca ?? mergedCredentials.cert) !== undefined;
   const definition = { ...requested, tls: requested.tls ?? (usesTls ? DEFAULT_TLS : undefined) };
 
-  const keptSecretFields = reusedStoredFields.filter((field) => field === 'key' || field === 'password');
+  const keptSecretFields = reusedStoredFields.filter((field) => SECRET_FIELDS.includes(field));
   const isSameDestination = (before: ClusterDefinition): boolean =>
     serializeCredentialDestination(before) === serializeCredentialDestination(definition) &&
-    (storedCredentials.ca && normalizePem(storedCredentials.ca)) === mergedCredentials.ca;
+    CA_FIELDS.every(
+      (field) =>
+        (storedCredentials[field] && normalizePem(storedCredentials[field])) === mergedCredentials[field],
+    );
   if (keptSecretFields.length > 0 && !isSameDestination(previous!.definition))
     throw credentialsRequiredError(keptSecretFields);
 
   const findings = [
     ...findMissingOrConflictingCredentials(definition, mergedCredentials),
+    ...findApiServerCredentialProblems(definition, mergedCredentials),
     ...findPemProblems(mergedCredentials),
   ];
   if (findings.length > 0) throw invalidDefinitionError(findings);
   return { definition, credentials: mergedCredentials };
 }
 
-/** All settings of a definition that decide which server receives the credentials, as one comparable text. */
+function normalizeCredential(field: CredentialField, value: string): string {
+  if (field === 'password') return value;
+  return field === 'apiServerToken' ? value.trim() : normalizePem(value);
+}
+
+/**
+ * All settings of a definition that decide which server receives the credentials, as one comparable text. Stored
+ * credentials are encrypted for this text, so it must not change for an existing definition.
+ */
 export function serializeCredentialDestination({
   endpoints,
   onlyEndpoints,
   allowedEndpoints,
   tls,
   auth,
+  portForward,
 }: ClusterDefinition): string {
   return JSON.stringify([
     [...new Set(endpoints)].sort(),
@@ -72,6 +89,12 @@ export function serializeCredentialDestination({
     allowedEndpoints?.toSorted(),
     tls && [tls.caFile, tls.serverName, tls.insecureSkipVerify],
     auth?.user,
+    ...(portForward === undefined
+      ? []
+      : [
+          portForward.server,
+          portForward.pods.map(({ endpoint, namespace, name }) => `${endpoint} ${namespace}/${name}`).sort(),
+        ]),
   ]);
 }
 
@@ -86,7 +109,7 @@ const DEFAULT_TLS = {
 function getCredentialFilePaths({
   tls,
   auth,
-}: ClusterDefinition): Record<CredentialField, string | undefined> {
+}: ClusterDefinition): Partial<Record<CredentialField, string | undefined>> {
   return { ca: tls?.caFile, cert: tls?.certFile, key: tls?.keyFile, password: auth?.passwordFile };
 }
 
@@ -111,9 +134,27 @@ function findMissingOrConflictingCredentials(
   return findings;
 }
 
-function findPemProblems({ ca, cert, key }: Credentials): Finding[] {
+function findApiServerCredentialProblems(
+  { portForward }: ClusterDefinition,
+  credentials: Credentials,
+): Finding[] {
+  const { apiServerToken } = credentials;
+  if (portForward === undefined)
+    return API_SERVER_FIELDS.filter((field) => credentials[field] !== undefined).map((field) =>
+      buildCredentialFinding(field, 'is used only with portForward.'),
+    );
+  if (apiServerToken === undefined)
+    return [buildCredentialFinding('apiServerToken', 'is missing: portForward needs a token.')];
+  return /^[!-~]+$/.test(apiServerToken)
+    ? []
+    : [buildCredentialFinding('apiServerToken', 'is not a token, which is one word of ASCII characters.')];
+}
+
+function findPemProblems(credentials: Credentials): Finding[] {
+  const { cert, key } = credentials;
   const findings: Finding[] = [];
-  for (const [field, pem] of [['ca', ca] as const, ['cert', cert] as const]) {
+  for (const field of [...CA_FIELDS, 'cert'] as const) {
+    const pem = credentials[field];
     if (pem !== undefined && parseCertificate(pem) === undefined)
       findings.push(buildCredentialFinding(field, describeBadPem(pem, 'certificate')));
   }
@@ -160,7 +201,7 @@ function credentialsRequiredError(fields: readonly CredentialField[]): PlatformE
   const settingPaths = fields.map((field) => `credentials.${field}`);
   return new PlatformError(
     'cluster.credentials-required',
-    'The endpoints, the user or the TLS settings changed, and stored credentials are not sent to a new destination.',
+    'The endpoints, the port-forwarding, the user or the TLS settings changed, and stored credentials are not sent to a new destination.',
     {
       advice: `Enter ${settingPaths.join(' and ')} again, or send null to remove the stored value.`,
       problems: settingPaths.map((path) => ({ path, message: 'must be entered again.' })),

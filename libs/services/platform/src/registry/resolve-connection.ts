@@ -16,6 +16,7 @@ type ConnectionFields = Pick<
   | 'endpoints'
   | 'onlyEndpoints'
   | 'allowedEndpoints'
+  | 'portForward'
   | 'tls'
   | 'auth'
   | 'origin'
@@ -46,7 +47,7 @@ export async function resolveConnection(
   secretsFolder: string,
   options: ConnectionOptions = {},
 ): Promise<EtcdConnection> {
-  const { endpoints, onlyEndpoints, allowedEndpoints, tls, auth, origin } = definition;
+  const { endpoints, onlyEndpoints, allowedEndpoints, portForward, tls, auth, origin } = definition;
   if (backsItselfUp(definition))
     throw new PlatformError(
       'cluster.invalid',
@@ -56,13 +57,14 @@ export async function resolveConnection(
   endpoints.forEach(parseEndpoint);
   if (definition.storedSecrets?.credentials !== undefined && options.credentials === undefined)
     throw unreadableSecretError(definition.name, 'its stored credentials');
-  const { password: _, ...storedTlsPems } = options.credentials ?? {};
+  const { password: _, apiServerCa, apiServerToken, ...storedTlsPems } = options.credentials ?? {};
   const resolveSecretPath = async (file: string): Promise<string> =>
     origin === 'configuration' ? file : resolveFileInSecretsFolder(secretsFolder, file, definition);
   return {
     endpoints,
     onlyEndpoints,
     allowedEndpoints,
+    portForward: portForward && { ...portForward, ca: apiServerCa, token: apiServerToken },
     revisionLimit: REVISION_LIMIT,
     tls: tls === undefined ? undefined : { ...(await resolveTls(tls, resolveSecretPath)), ...storedTlsPems },
     auth: auth === undefined ? undefined : await resolveAuth(definition, auth, resolveSecretPath, options),
