@@ -147,7 +147,6 @@ describe('the help of a command', () => {
         'Options that select another mode: --check',
         'Store options: --store',
         'Key options: --key-file',
-        'API options: --api',
         'Output options: --json',
       ],
     ],
