@@ -125,9 +125,9 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
     const body = JSON.stringify({ key: base64('/registry/'), range_end: base64('/registry0') });
     expect((await fetch(`${etcdUrl}/v3/kv/deleterange`, { method: 'POST', body })).status).toBe(200);
     await backupThroughApi({ apiUrl: fixture.demo.address, apiKey: fixture.demo.adminKey }, NAME);
-    const accept = page.getByRole('button', { name: 'Accept snapshots' });
-    await page.getByRole('button', { name: 'It was intended:' }).waitFor();
-    expect(await accept.count()).toBe(0);
+    const accept = page.getByRole('button', { name: 'It was intended' });
+    await accept.first().waitFor();
+    expect(await accept.count()).toBe(1);
     // The hold has its own remedy only once the deletion that caused it is no longer listed, which takes a day.
     await page.route('**/v1/problems?*', async (route) => {
       const { items } = (await (await route.fetch()).json()) as { items: { code: string }[] };

@@ -39,8 +39,10 @@ export type ApiErrorCode =
   | 'openid.unreachable'
   /** No job has this id. */
   | 'job.not-found'
-  /** The cluster has no such problem that can be acknowledged. */
+  /** The cluster has no such incident that can be confirmed. */
   | 'problem.not-found'
+  /** A mass deletion has grown since its id was issued, or only the owner key releases the held restore points. */
+  | 'incident.still-open'
   /** Redis restarted and lost the job right after accepting it. */
   | 'job.lost'
   /** The cluster has too many unfinished backups. */

@@ -68,6 +68,30 @@ await describeWith(
       const { body } = await call(system.api, 'readRestorePlan', 200, ask(ids.empty));
       expect(body.warnings).toContainEqual(expect.stringContaining('etcd lost its data'));
     });
+
+    it('confirms a new cluster by its incident, and leaves the restore points to an administrator', async () => {
+      const listIncidents = async (): Promise<string[]> =>
+        (await call(system.api, 'listOpenProblems', 200)).body.items.flatMap(({ code, incident }) =>
+          incident === undefined ? [] : `${code} ${incident}`,
+        );
+      const id = `new-cluster/${ids.before}`;
+      const request = { key: 'operator', params: { cluster: 'shop' }, body: { incidents: [id] } } as const;
+      await call(system.api, 'confirmIncidents', 403, { ...request, key: 'requester' });
+      await call(system.api, 'confirmIncidents', 404, { ...request, key: 'red-operator' });
+      await call(system.api, 'confirmIncidents', 404, {
+        ...request,
+        body: { incidents: [id, 'key-loss/x'] },
+      });
+      expect(await listIncidents()).toContain(`etcd.data-lost ${id}`);
+
+      await call(system.api, 'confirmIncidents', 200, request);
+      await call(system.api, 'confirmIncidents', 200, request);
+      const keeping = { incidents: [id], keepRestorePoints: true };
+      await call(system.api, 'confirmIncidents', 200, { ...request, key: 'admin', body: keeping });
+      expect(await listIncidents()).toEqual([`retention.held ${id}`]);
+      const { body } = await call(system.api, 'confirmIncidents', 503, { ...request, key: 'admin' });
+      expect(body.code).toBe('definitions.no-key');
+    });
   },
 );
 
@@ -88,6 +112,21 @@ await describeWith(
       expect(body.items.filter(({ code }) => code.startsWith('etcd.'))).toMatchObject([
         { code: 'etcd.mass-deletion', severity: 'critical', restorePoint: { revision: 7 } },
       ]);
+    });
+
+    it('closes a mass deletion only with an id that covers all of it', async () => {
+      const findDeletion = async () =>
+        (await call(system.api, 'listOpenProblems', 200)).body.items.find(
+          ({ code }) => code === 'etcd.mass-deletion',
+        );
+      const id = (await findDeletion())!.incident!;
+      const params = { cluster: 'shop' };
+      const earlier = { incidents: [id.replace('#4', '#1')] };
+      const { body } = await call(system.api, 'confirmIncidents', 409, { params, body: earlier });
+      expect(body.advice).toContain(id);
+      await call(system.api, 'confirmIncidents', 200, { params, body: { incidents: [id] } });
+      await call(system.api, 'confirmIncidents', 200, { params, body: { incidents: [id] } });
+      expect(await findDeletion()).toBeUndefined();
     });
   },
 );

@@ -24,7 +24,7 @@ const MALFORMED = ['http.malformed', 'http.bad-parameter', 'http.bad-body', 'htt
  * letter, key, ticket, problem, provider or snapshot from an example exists.
  */
 const REFUSED =
-  'createCluster deleteCluster patchCluster putCluster acknowledgeProblem retryJob retryCopy buildRestoreManifest downloadWithTicket pauseSchedule retryDeadLetter testWebhook beginOpenId beginSession finishOpenId'.split(
+  'createCluster deleteCluster patchCluster putCluster acknowledgeProblem confirmIncidents retryJob retryCopy buildRestoreManifest downloadWithTicket pauseSchedule retryDeadLetter testWebhook beginOpenId beginSession finishOpenId'.split(
     ' ',
   );
 

@@ -397,15 +397,24 @@ spec:
                     maxLength: 500
                     pattern: ^[^\x00-\x1f\x7f-\x9f]*$
                   maxProperties: 50
+                confirm:
+                  type: array
+                  description: The IDs of the incidents to confirm before the backup. The condition Protected of the BackupTarget names them.
+                  items:
+                    type: string
+                    minLength: 1
+                    maxLength: 200
+                  minItems: 1
+                  maxItems: 100
                 newCluster:
                   type: boolean
-                  description: Confirms that the target is now a different cluster, such as one that was rebuilt from scratch.
+                  description: Confirms that the target is now a different cluster, such as one that was rebuilt from scratch. Prefer confirm.
                 acknowledge:
                   type: boolean
-                  description: Acknowledges the mass deletions that are open when the run starts.
+                  description: Acknowledges the mass deletions that are open when the run starts. Prefer confirm.
                 acceptRetention:
                   type: string
-                  description: The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes.
+                  description: The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes. Prefer confirm.
                   minLength: 1
                   maxLength: 64
                 deadlineSeconds:

@@ -376,13 +376,22 @@ spec:
             spec:
               properties:
                 acceptRetention:
-                  description: The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes.
+                  description: The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes. Prefer confirm.
                   maxLength: 64
                   minLength: 1
                   type: string
                 acknowledge:
-                  description: Acknowledges the mass deletions that are open when the run starts.
+                  description: Acknowledges the mass deletions that are open when the run starts. Prefer confirm.
                   type: boolean
+                confirm:
+                  description: The IDs of the incidents to confirm before the backup. The condition Protected of the BackupTarget names them.
+                  items:
+                    maxLength: 200
+                    minLength: 1
+                    type: string
+                  maxItems: 100
+                  minItems: 1
+                  type: array
                 deadlineSeconds:
                   default: 14400
                   description: The run fails if it has not finished this many seconds after it was created.
@@ -399,7 +408,7 @@ spec:
                   maxProperties: 50
                   type: object
                 newCluster:
-                  description: Confirms that the target is now a different cluster, such as one that was rebuilt from scratch.
+                  description: Confirms that the target is now a different cluster, such as one that was rebuilt from scratch. Prefer confirm.
                   type: boolean
                 target:
                   description: The name of a BackupTarget in the same namespace.

@@ -106,7 +106,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'retention by t
     ]);
 
     const [deletion] = await findProblems(/^etcd\./);
-    await site.call('POST', '/v1/clusters/prod/acknowledgements', { problem: deletion!.id });
+    await site.call('POST', '/v1/clusters/prod/confirmations', { incidents: [deletion!.incident] });
     await site.until('the end of all alarms', async () => (await findProblems(alarms)).length === 0);
     const newest = await backUpThroughApi(0);
     expect((await prune()).last?.stopped).toEqual([]);

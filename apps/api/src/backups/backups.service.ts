@@ -147,7 +147,7 @@ export class BackupsService {
     await this.storeIndex.updateCluster(store, name);
     const { newest } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
     if (newest !== undefined)
-      await this.orders.confirm(caller, cluster, newest.id, [
+      await this.orders.confirm(caller, cluster, [
         buildNewClusterIncidentId(newest.lastUnambiguousId ?? newest.id),
       ]);
   }

@@ -29,7 +29,7 @@ export async function requireReliableBackup(stores: Boot['stores'], job: JobView
   if (summary.lastUnambiguousId !== undefined)
     throw new ApiError('job.after-data-loss', `${snapshotText} lacks the earlier data of that cluster.`, {
       advice:
-        'etcd has lost its data, or another etcd is backed up under this name. Restore the cluster, or confirm a rebuilt one with "newCluster": true.',
+        'etcd has lost its data, or another etcd is backed up under this name. Restore the cluster, or confirm a rebuilt one with POST /v1/clusters/{cluster}/confirmations and the `incident` of its open problem.',
     });
   if (summary.proof !== 'proven')
     throw new ApiError(

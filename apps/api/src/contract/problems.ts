@@ -38,6 +38,7 @@ const API_STATUSES = {
   'job.after-data-loss': 409,
   // curl and most HTTP libraries repeat a request after this status.
   'job.unfinished': 504,
+  'incident.still-open': 409,
   'job.finished': 409,
   'job.not-failed': 409,
   'copy.none': 404,

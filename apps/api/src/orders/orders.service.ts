@@ -6,19 +6,20 @@ import {
   orRedisError,
   parseJobFailure,
 } from '@etcd-kloset/jobs/internal';
-import { clusterByName, confirmIncidents } from '@etcd-kloset/kloset';
 import {
-  BOOT,
-  type Boot,
-  type Principal,
-  type RegisteredCluster,
-  signMaintenanceOrder,
-} from '@etcd-kloset/platform';
+  type Cluster,
+  clusterByName,
+  confirmIncidents,
+  findNewestSnapshot,
+  KlosetStoreError,
+} from '@etcd-kloset/kloset';
+import { BOOT, type Boot, type Principal, signMaintenanceOrder } from '@etcd-kloset/platform';
 import { pollUntil } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { type OrderView } from '../contract/routes/retention.ts';
 import { Queues, requireQueue } from '../queues/queues.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
+import { type ClusterPlace } from '../store-index/readings.service.ts';
 
 /** Sends signed orders to pin, unpin or accept snapshots to the maintenance worker. */
 @Injectable()
@@ -31,27 +32,31 @@ export class OrdersService {
    * Confirms incidents. The API's own key can only silence them, so the maintenance worker signs an administrator's
    * confirmation too. If that fails, the held restore points stay listed as a problem.
    *
-   * @param snapshot the cluster's newest one
    * @throws StorageError
    */
   async confirm(
     caller: Principal,
-    { name, store }: Pick<RegisteredCluster, 'name' | 'store'>,
-    snapshot: string | undefined,
+    place: ClusterPlace,
     incidents: readonly string[],
+    { keepRestorePoints }: { readonly keepRestorePoints?: boolean | undefined } = {},
   ): Promise<void> {
-    const opened = await this.boot.stores.open(store, 'read');
-    await confirmIncidents(clusterByName(opened.store, opened.ring, name), incidents, { actor: caller.name });
-    if (caller.role !== 'admin' || snapshot === undefined || this.boot.definitionKeys.signing === undefined)
+    await confirmIncidents(await this.#openCluster(place), incidents, { actor: caller.name });
+    if (!releasesRestorePoints(caller, keepRestorePoints) || this.boot.definitionKeys.signing === undefined)
       return;
-    await this.#queue(caller, 'accept', { store, cluster: name, snapshot, incidents: [...incidents] }).catch(
-      (error: unknown) =>
-        this.boot.log.warn('A confirmation could not be passed to the maintenance worker.', {
-          store,
-          cluster: name,
-          error,
-        }),
-    );
+    try {
+      await this.#queue(caller, 'accept', await this.#buildReleaseTarget(place, incidents));
+    } catch (error) {
+      this.boot.log.warn('A confirmation could not be passed to the maintenance worker.', {
+        store: place.store,
+        cluster: place.name,
+        error,
+      });
+    }
+  }
+
+  /** Has the maintenance worker confirm incidents that are already silenced, and waits like {@link send}. */
+  async release(caller: Principal, place: ClusterPlace, incidents: readonly string[]): Promise<OrderView> {
+    return this.send(caller, 'accept', await this.#buildReleaseTarget(place, incidents));
   }
 
   /**
@@ -74,6 +79,21 @@ export class OrdersService {
     const failure = (await finishedJob.isFailed()) ? parseJobFailure(finishedJob) : undefined;
     if (failure !== undefined) throw failureToError(failure);
     return { state: 'done' };
+  }
+
+  async #openCluster({ name, store }: ClusterPlace): Promise<Cluster> {
+    const opened = await this.boot.stores.open(store, 'read');
+    return clusterByName(opened.store, opened.ring, name);
+  }
+
+  /** Every order names a snapshot. @throws KlosetStoreError `snapshot.not-found` */
+  async #buildReleaseTarget(place: ClusterPlace, incidents: readonly string[]): Promise<OrderTarget> {
+    const newest = await findNewestSnapshot(await this.#openCluster(place), () => true);
+    if (newest === undefined)
+      throw new KlosetStoreError('snapshot.not-found', 'The cluster has no snapshot.', {
+        advice: 'Take a backup first.',
+      });
+    return { store: place.store, cluster: place.name, snapshot: newest.id, incidents: [...incidents] };
   }
 
   /** @returns the job's id */
@@ -105,6 +125,10 @@ export class OrdersService {
     );
     return jobId;
   }
+}
+
+export function releasesRestorePoints(caller: Principal, keepRestorePoints = false): boolean {
+  return caller.role === 'admin' && !keepRestorePoints;
 }
 
 /** How long to wait for the maintenance worker before answering 202. */

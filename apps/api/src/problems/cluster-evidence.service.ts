@@ -12,12 +12,11 @@ import {
   type RedisHandle,
   toRedisError,
 } from '@etcd-kloset/jobs/internal';
-import { type Cluster, clusterByName, findNewestSnapshot, type PolicyOverrides } from '@etcd-kloset/kloset';
+import { type Cluster, clusterByName, type PolicyOverrides } from '@etcd-kloset/kloset';
 import {
   backsItselfUp,
   BOOT,
   type Boot,
-  type Principal,
   getEffectiveRpoSeconds,
   findScheduleMissesRpoWarning,
   haveDifferentBackupTargets,
@@ -37,7 +36,6 @@ import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { type ClusterRecord, readClusterRecords, recordRegistration } from './cluster-records.ts';
 import { EtcdProbesService } from './etcd-probes.service.ts';
-import { OrdersService } from '../orders/orders.service.ts';
 
 /** The timeout for store operations, so that a store that hangs does not block a request or a round of the problem monitor. */
 export const STORE_TIMEOUT_MS = 5000;
@@ -52,7 +50,6 @@ const DRILL_DELAY_MS = 6 * 3_600_000;
 @Injectable()
 export class ClusterEvidenceService {
   @Inject(BOOT) private readonly boot!: Boot;
-  @Inject(OrdersService) private readonly orders!: OrdersService;
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
@@ -254,17 +251,6 @@ export class ClusterEvidenceService {
     const hasNonFutureSnapshot =
       newestSnapshot !== undefined && Date.parse(newestSnapshot.time) <= Date.now();
     await recordRegistration(this.redis, name, hasNonFutureSnapshot ? newestSnapshot.id : undefined);
-  }
-
-  /** @throws StorageError */
-  async acknowledge(
-    caller: Principal,
-    cluster: RegisteredCluster,
-    incidents: readonly string[],
-  ): Promise<void> {
-    const newest = await findNewestSnapshot(await this.#openClusterInStore(cluster), () => true);
-    await this.orders.confirm(caller, cluster, newest?.id, incidents);
-    await this.readings.update(cluster);
   }
 
   async #openClusterInStore({ name, store }: ClusterPlace): Promise<Cluster> {

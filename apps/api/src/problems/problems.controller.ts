@@ -10,15 +10,23 @@ import {
 import { type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { BOOT, type Boot, hasRole, type Principal } from '@etcd-kloset/platform';
 import { Controller, Inject } from '@nestjs/common';
-import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/open-problems.ts';
-import { type Answer, Caller, Input, noContentResponse, okResponse, Operation } from '../http/operation.ts';
+import { type OrderView } from '../contract/routes/retention.ts';
+import {
+  acceptedResponse,
+  type Answer,
+  Caller,
+  Input,
+  noContentResponse,
+  okResponse,
+  Operation,
+} from '../http/operation.ts';
 import { compareByKey, type Page, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
-import { ClusterEvidenceService } from './cluster-evidence.service.ts';
+import { ConfirmationsService } from './confirmations.service.ts';
 import { getRecoveryStoreAddresses } from './notified-address.ts';
 import { ProblemsService } from './problems.service.ts';
 import { saveReport } from './reported-problems.ts';
@@ -30,7 +38,7 @@ export class ProblemsController {
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
-  @Inject(ClusterEvidenceService) private readonly clusterEvidence!: ClusterEvidenceService;
+  @Inject(ConfirmationsService) private readonly confirmations!: ConfirmationsService;
   @Inject(ProblemsService) private readonly problems!: ProblemsService;
 
   @Operation(routes.listOpenProblems)
@@ -63,25 +71,21 @@ export class ProblemsController {
     });
   }
 
+  @Operation(routes.confirmIncidents)
+  async confirm(
+    @Input() { params, body }: InputOf<typeof routes.confirmIncidents>,
+    @Caller() caller: Principal,
+  ): Promise<Answer<OrderView>> {
+    const order = await this.confirmations.confirm(caller, params.cluster, body);
+    return order.state === 'done' ? okResponse(order) : acceptedResponse(order);
+  }
+
   @Operation(routes.acknowledgeProblem)
   async acknowledge(
     @Input() { params, body }: InputOf<typeof routes.acknowledgeProblem>,
     @Caller() caller: Principal,
   ): Promise<Answer<undefined>> {
-    const cluster = await this.clusterAccess.requireClusterOrLastKnown(caller, params.cluster);
-    const { problemList } = await this.problems.assessOpenProblems([cluster]);
-    const acknowledgementTokens = problemList.problems.flatMap(({ id, clusters, acknowledgement }) =>
-      acknowledgement !== undefined && clusters[0] === cluster.name && id === (body?.problem ?? id)
-        ? acknowledgement
-        : [],
-    );
-    if (acknowledgementTokens.length === 0)
-      throw new ApiError('problem.not-found', 'The cluster has no such problem that can be acknowledged.', {
-        advice:
-          'GET /v1/problems lists the open problems. Only those with the action `acknowledge` can be acknowledged.',
-      });
-    await this.clusterEvidence.acknowledge(caller, cluster, acknowledgementTokens);
-    this.problems.requestMonitorRound();
+    await this.confirmations.acknowledge(caller, params.cluster, body?.problem);
     return noContentResponse();
   }
 
@@ -140,6 +144,7 @@ function describeProblem(problem: Problem, storeAddress: string | undefined): ro
     cause,
     remedy,
     action,
+    incident: problem.incident,
     restorePoint,
     instructions: formatDeletionCommands(problem, storeAddress),
     command: recoveryCommand,

@@ -5,6 +5,7 @@ import { EventHubModule } from '../event-hub/event-hub.module.ts';
 import { InventoryModule } from '../inventory/inventory.module.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { ClusterEvidenceService } from './cluster-evidence.service.ts';
+import { ConfirmationsService } from './confirmations.service.ts';
 import { EtcdProbesService } from './etcd-probes.service.ts';
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
 import { ProblemsController } from './problems.controller.ts';
@@ -26,6 +27,7 @@ import { DerivedEventsService } from '../events/derived-events.service.ts';
   providers: [
     DerivedEventsService,
     ClusterEvidenceService,
+    ConfirmationsService,
     EtcdProbesService,
     InstallationEvidenceService,
     ProblemsService,

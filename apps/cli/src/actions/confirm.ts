@@ -1,11 +1,15 @@
 import { suggestCommand } from '@etcd-kloset/errors';
-import { readOpenIncidents, type OpenIncident } from '@etcd-kloset/health';
+import {
+  classifyIncidentId,
+  isSameIncident,
+  readOpenIncidents,
+  type OpenIncident,
+} from '@etcd-kloset/health';
 import { type Cluster, confirmIncidents, KlosetStoreError } from '@etcd-kloset/kloset';
 import { applySettlement, planSettlement, previewRetention } from '@etcd-kloset/retention';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import type { confirmOptions } from '../commands/confirm.ts';
-import { isMassDeletionId } from '../options/value-parsers.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { formatCountWithNoun } from '../output/format.ts';
 import { formatPreview } from '../output/retention-preview.ts';
@@ -71,7 +75,7 @@ export const confirm: Action<typeof confirmOptions> = (invocation) =>
     const open = isConfirming ? (await read()).incidents : incidents;
     // A deletion can have grown since its id was printed.
     const grown = open.filter(
-      ({ id, effect }) => isConfirming && effect !== 'none' && ids.some((each) => isSameSubject(each, id)),
+      ({ id, effect }) => isConfirming && effect !== 'none' && ids.some((each) => isSameIncident(each, id)),
     );
     for (const { id, message, effect, isViolation } of isConfirming ? open : [])
       if (effect === 'none' && isViolation !== true)
@@ -101,11 +105,6 @@ function chooseKeyPurpose({ options, sourceOf }: ConfirmInvocation): KeyPurpose 
   return chooseKeyRole(options, sourceOf, 'keep') === 'writer' ? 'read' : 'keep';
 }
 
-/** The rest of a mass deletion's id counts its namespaces and keys. */
-function isSameSubject(a: string, b: string): boolean {
-  return a.split('/').slice(0, 3).join() === b.split('/').slice(0, 3).join();
-}
-
 function selectIncidents(
   { incidents, confirmedIds }: Awaited<ReturnType<typeof readOpenIncidents>>,
   namedIds: readonly string[],
@@ -113,13 +112,15 @@ function selectIncidents(
 ): OpenIncident[] {
   if (namedIds.length === 0) return [...incidents];
   return [...new Set(namedIds)].flatMap((id): OpenIncident | [] => {
-    const incident = incidents.find((each) => each.id === id);
-    if (incident !== undefined) return incident;
-    // The alert may have counted fewer of the deleted keys, or a weaker key may have ended it and left its hold.
-    const knownIds = [...incidents.map((each) => each.id), ...confirmedIds];
-    if (isMassDeletionId(id) && knownIds.some((each) => isSameSubject(each, id)))
+    const kind = classifyIncidentId(
+      id,
+      incidents.map((each) => each.id),
+      confirmedIds,
+    );
+    if (kind === 'open') return incidents.find((each) => each.id === id)!;
+    if (kind === 'earlier-count')
       return { id, message: 'The mass deletion, as far as its alert reported it.', effect: 'close' };
-    if (confirmedIds.includes(id)) return [];
+    if (kind === 'confirmed') return [];
     throw new CliError('confirm.not-open', `${name} has no open incident with the id ${id}`, {
       advice: 'Nothing was changed. Leave out the id to list the open incidents.',
     });

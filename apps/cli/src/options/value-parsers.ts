@@ -117,7 +117,7 @@ export function parseScope(text: string): string {
   return text;
 }
 
-export function isMassDeletionId(text: string): boolean {
+function isMassDeletionId(text: string): boolean {
   return /^deletion\/[\dT:-]{16}\/\d+\/\d+#\d+(?:#most)?$/.test(text);
 }
 

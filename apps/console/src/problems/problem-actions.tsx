@@ -1,6 +1,5 @@
 import { bodyOf } from '@etcd-kloset/client';
 import { Button } from '@mantine/core';
-import { useQuery } from '@tanstack/react-query';
 import { type ReactNode, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import { api } from '../api/client.ts';
@@ -25,11 +24,11 @@ interface ProblemProps {
 /** The links to the details of a problem, and the button for its remedy if the user may carry it out. */
 export function ProblemActions(props: ProblemProps) {
   const [currentRoute] = useLocation();
-  const { action, clusters, command } = props.problem;
+  const { code, action, clusters, command } = props.problem;
   // As in `status`, a restore comes before the action, which is for the rarer case that the loss was intended.
   const isRestoreNext = props.isNext && command !== undefined;
   const canApplyRemedy = useHasRole(
-    action === 'accept-retention' || action === 'check' || action === 'renew-key'
+    code === 'retention.held' || action === 'check' || action === 'renew-key'
       ? 'admin'
       : action === 'back-up'
         ? 'requester'
@@ -101,8 +100,8 @@ interface RemedyProps extends ProblemProps {
 const REMEDIES: Record<NonNullable<Problem['action']>, (props: RemedyProps) => ReactNode> = {
   'back-up': BackUpNowButton,
   'confirm-new-cluster': ConfirmNewClusterButton,
-  acknowledge: AcknowledgeButton,
-  'accept-retention': AcceptRetentionButton,
+  acknowledge: ConfirmButton,
+  'accept-retention': ConfirmButton,
   drill: RunDrillButton,
   check: CheckStoreButton,
   'resume-schedule': ResumeScheduleButton,
@@ -141,9 +140,15 @@ function BackUpNowButton({ name, variant, cluster }: RemedyProps) {
 }
 
 /** Requires a second click, because after the confirmation `latest` refers to the snapshots of the new cluster. */
-function ConfirmNewClusterButton({ name }: RemedyProps) {
+function ConfirmNewClusterButton({ name, problem }: RemedyProps) {
   const [isConfirming, setConfirming] = useState(false);
-  const backupMutation = useBackUp(name, { newCluster: true });
+  const backupMutation = useMutationWithNotification(
+    async () => {
+      await confirmIncident(name, problem);
+      await bodyOf(api.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster: name } } }));
+    },
+    () => 'The new cluster is confirmed, and its backup is queued.',
+  );
   const confirmationToggleButton = (
     <Button size="compact-sm" variant="default" onClick={() => setConfirming(!isConfirming)}>
       {isConfirming ? 'Cancel' : 'It is a new cluster…'}
@@ -165,41 +170,21 @@ function ConfirmNewClusterButton({ name }: RemedyProps) {
   );
 }
 
-function AcknowledgeButton({ name, variant, problem }: RemedyProps) {
-  const request = { params: { path: { cluster: name } }, body: { problem: problem.id } };
-  const acknowledgeMutation = useMutationWithNotification(
-    () => bodyOf(api.POST('/v1/clusters/{cluster}/acknowledgements', request)),
-    () => 'The incident is confirmed.',
-  );
-  return <RemedyButton label="It was intended" name={name} variant={variant} action={acknowledgeMutation} />;
+function confirmIncident(cluster: string, { incident }: Problem) {
+  const request = { params: { path: { cluster } }, body: { incidents: [incident!] } };
+  return bodyOf(api.POST('/v1/clusters/{cluster}/confirmations', request));
 }
 
-/** Accepts the snapshots that existed when the problem was shown, and no later ones. */
-function AcceptRetentionButton({ name, variant, problem: { store } }: RemedyProps) {
-  const path = { cluster: name };
-  const { data: retentionPage } = useQuery({
-    queryKey: ['clusters', name, 'retention', store],
-    queryFn: () =>
-      bodyOf(api.GET('/v1/clusters/{cluster}/retention', { params: { path, query: { store, limit: 1 } } })),
-  });
-  const acceptRetentionMutation = useMutationWithNotification(
-    () =>
-      bodyOf(
-        api.POST('/v1/clusters/{cluster}/retention/accept', {
-          params: { path, query: { store } },
-          body: { snapshot: retentionPage!.newest! },
-        }),
-      ),
+function ConfirmButton({ name, variant, problem }: RemedyProps) {
+  const confirmation = useMutationWithNotification(
+    () => confirmIncident(name, problem),
     ({ state }) =>
       state === 'done'
-        ? 'Retention is resumed.'
-        : 'The request is queued. The maintenance worker will resume retention.',
+        ? 'The incident is confirmed.'
+        : 'The request is queued. The maintenance worker will release the restore points.',
   );
-  return (
-    retentionPage?.newest !== undefined && (
-      <RemedyButton label="Accept snapshots" name={name} variant={variant} action={acceptRetentionMutation} />
-    )
-  );
+  const label = problem.code === 'retention.held' ? 'Release restore points' : 'It was intended';
+  return <RemedyButton label={label} name={name} variant={variant} action={confirmation} />;
 }
 
 function RunDrillButton({ name, variant, problem }: RemedyProps) {

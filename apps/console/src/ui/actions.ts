@@ -2,9 +2,9 @@ import { bodyOf, type components } from '@etcd-kloset/client';
 import { useMutationWithNotification } from './use-action.ts';
 import { api } from '../api/client.ts';
 
-export function useBackUp(cluster: string, body?: components['schemas']['BackupRequest']) {
+export function useBackUp(cluster: string) {
   return useMutationWithNotification(
-    () => bodyOf(api.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster } }, body })),
+    () => bodyOf(api.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster } } })),
     ({ joined: wasAlreadyQueued }) =>
       wasAlreadyQueued ? 'A backup was already queued.' : 'The backup is queued.',
   );

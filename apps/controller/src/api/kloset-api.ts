@@ -48,6 +48,8 @@ export interface KlosetApi {
     labels?: Readonly<Record<string, string>>,
     newCluster?: boolean,
   ): Promise<Schemas['AcceptedBackup']>;
+  /** Confirms incidents by their ids. It can be repeated. */
+  confirmIncidents(name: string, confirmation: Schemas['Confirmation']): Promise<Schemas['KeeperOrder']>;
   /** Acknowledges the cluster's open mass deletions. It fails with `problem.not-found` if there are none. */
   acknowledgeMassDeletions(name: string): Promise<void>;
   /**
@@ -134,6 +136,8 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
           body: { ...(labels && { labels: { ...labels } }), ...(newCluster && { newCluster }) },
         }),
       ),
+    confirmIncidents: (name, body) =>
+      bodyOf(client.POST('/v1/clusters/{cluster}/confirmations', { params: buildClusterParams(name), body })),
     async acknowledgeMassDeletions(name) {
       await bodyOf(
         client.POST('/v1/clusters/{cluster}/acknowledgements', { params: buildClusterParams(name) }),

@@ -12,6 +12,8 @@ interface RunSpec {
   readonly target: string;
   readonly type: 'Backup' | 'Drill';
   readonly labels?: Readonly<Record<string, string>>;
+  /** The ids of the incidents to confirm before the backup. */
+  readonly confirm?: readonly string[];
   readonly newCluster?: boolean;
   readonly acknowledge?: boolean;
   /** The ID of the newest snapshot that the user has reviewed. */

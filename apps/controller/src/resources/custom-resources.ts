@@ -140,18 +140,26 @@ const RUN_SPEC = objectSchema(
       description: 'Labels that are stored with the snapshot.',
       maxProperties: 50,
     },
+    confirm: {
+      type: 'array',
+      description:
+        'The IDs of the incidents to confirm before the backup. The condition Protected of the BackupTarget names them.',
+      items: { type: 'string', minLength: 1, maxLength: 200 },
+      minItems: 1,
+      maxItems: 100,
+    },
     newCluster: {
       type: 'boolean',
       description:
-        'Confirms that the target is now a different cluster, such as one that was rebuilt from scratch.',
+        'Confirms that the target is now a different cluster, such as one that was rebuilt from scratch. Prefer confirm.',
     },
     acknowledge: {
       type: 'boolean',
-      description: 'Acknowledges the mass deletions that are open when the run starts.',
+      description: 'Acknowledges the mass deletions that are open when the run starts. Prefer confirm.',
     },
     acceptRetention: {
       ...stringSchema(
-        'The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes.',
+        'The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes. Prefer confirm.',
       ),
       minLength: 1,
       maxLength: 64,

@@ -12,8 +12,8 @@ interface RunContext {
   readonly now: Date;
 }
 
-/** A request for a drill or an acceptance is repeated at this interval in case it was lost. Repeating it does no harm. */
-const REQUEST_INTERVAL_MS = 30_000;
+/** A request for a drill or a confirmation is repeated at this interval in case it was lost. Repeating it does no harm. */
+export const REQUEST_INTERVAL_MS = 30_000;
 
 /** A finished run never changes its phase again. */
 export function isFinished({ status }: BackupRun): boolean {
@@ -60,31 +60,6 @@ export async function advanceBackupRun({ api, run, cluster, now }: RunContext): 
   return hasJobEnded
     ? toFinalStatus(status, job, now)
     : { ...status, waitsFor: `The backup job is ${job.state}.` };
-}
-
-/** Acknowledges the cluster's mass deletions. A repeated attempt finds none, which is no failure. */
-export async function acknowledgeMassDeletions(
-  api: Pick<KlosetApi, 'acknowledgeMassDeletions'>,
-  cluster: string,
-): Promise<void> {
-  try {
-    await api.acknowledgeMassDeletions(cluster);
-  } catch (error) {
-    if (!(error instanceof ApiProblem && error.code === 'problem.not-found')) throw error;
-  }
-}
-
-/** Accepts the snapshots up to `snapshot`. @returns whether the maintenance worker has done it */
-export async function requestRetentionAcceptance(
-  { api, run, cluster, now }: RunContext & { readonly api: KlosetApi },
-  snapshot: string,
-  requestTimesByRunUid: Map<string, number>,
-): Promise<boolean> {
-  const uid = run.metadata.uid!;
-  if (now.getTime() - (requestTimesByRunUid.get(uid) ?? -Infinity) < REQUEST_INTERVAL_MS) return false;
-  if ((await api.acceptRetention(cluster, snapshot)).state === 'done') return true;
-  requestTimesByRunUid.set(uid, now.getTime());
-  return false;
 }
 
 async function findClusterJob(

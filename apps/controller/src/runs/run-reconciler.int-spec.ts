@@ -50,6 +50,31 @@ describe('reconciling BackupRuns', () => {
     expect(controller.api.deletions.size).toBe(1);
   });
 
+  it('confirms the incidents of a run before its backup, and releases restore points only if a rule allows it', async () => {
+    await controller.declare('web');
+    await controller.reconcile();
+    await controller.reconcile();
+    const spec = { target: 'web', type: 'Backup', deadlineSeconds: 600, confirm: ['key-loss/a'] };
+    controller.kube.put(runPath('unknown'), { spec: { ...spec, confirm: ['unknown'] } });
+    controller.kube.put(runPath('silences'), { spec });
+    await until(() => controller.management.runs.all()!.length === 2);
+    await controller.reconcile(controller.runs);
+    expect(controller.kube.get(runPath('unknown'))!.status).toMatchObject({
+      phase: 'Failed',
+      error: { code: 'problem.not-found' },
+    });
+
+    controller.kube.put(runPath('releases'), { spec });
+    await controller.reopen(undefined, true);
+    controller.api.hasMaintenanceWorker = false;
+    await controller.reconcile(controller.runs);
+    expect(controller.api.confirmations).toEqual([
+      ['shop.web', { incidents: ['key-loss/a'], keepRestorePoints: true }],
+      ['shop.web', { incidents: ['key-loss/a'], keepRestorePoints: false }],
+    ]);
+    expect(controller.api.backups).toHaveLength(1);
+  });
+
   it('accepts retention only if a rule allows it, and continues only when the worker has done it', async () => {
     await controller.declare('web');
     await controller.reconcile();

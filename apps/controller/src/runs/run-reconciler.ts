@@ -10,13 +10,8 @@ import { type NewCondition, buildProgressCondition, withTransitionTimes } from '
 import { updateStatus } from '../resources/update-status.ts';
 import { formatClusterName } from '../targets/cluster-declaration.ts';
 import { findMatchingRule } from '../targets/namespace-rules.ts';
-import {
-  isFinished,
-  requestRetentionAcceptance,
-  acknowledgeMassDeletions,
-  advanceBackupRun,
-  advanceDrillRun,
-} from './advance-run.ts';
+import { isFinished, advanceBackupRun, advanceDrillRun } from './advance-run.ts';
+import { confirmIncidents } from './confirm-incidents.ts';
 import { type NextStatus, toFailedStatus } from './final-status.ts';
 
 /**
@@ -33,7 +28,7 @@ const ACCEPTANCE_NOT_ALLOWED = {
   code: 'run.not-allowed',
   message: 'This namespace may not resume retention.',
   advice:
-    'An administrator can accept the snapshots in the console, or set allowAcceptRetention in controller.rules.',
+    'An administrator can confirm the incident in the console, or set allowAcceptRetention in controller.rules.',
 };
 
 /**
@@ -147,26 +142,15 @@ export class RunReconciler {
     if (status.job === undefined && run.spec.type !== 'Drill' && this.#isRestoring(cluster))
       return { ...status, waitsFor: 'A RestoreRun has paused the backups.' };
     const runContext = { api: this.#api, run, cluster, now };
-    const snapshotIdToAccept = status.phase === 'Pending' ? run.spec.acceptRetention : undefined;
     try {
-      if (snapshotIdToAccept !== undefined) {
-        const namespaceRule = findMatchingRule(this.#rules, {
-          management: managementCluster.name,
-          namespace: namespace!,
-        });
-        if (namespaceRule?.allowAcceptRetention !== true)
+      if (status.phase === 'Pending') {
+        const place = { management: managementCluster.name, namespace: namespace! };
+        const mayRelease = findMatchingRule(this.#rules, place)?.allowAcceptRetention === true;
+        if (run.spec.acceptRetention !== undefined && !mayRelease)
           return toFailedStatus(status, ACCEPTANCE_NOT_ALLOWED, now);
-        if (
-          !(await requestRetentionAcceptance(
-            runContext,
-            snapshotIdToAccept,
-            this.#acceptanceRequestedAtByRunUid,
-          ))
-        )
-          return { ...status, waitsFor: 'Waiting for the maintenance worker to accept the snapshots.' };
+        if (!(await confirmIncidents(runContext, mayRelease, this.#acceptanceRequestedAtByRunUid)))
+          return { ...status, waitsFor: 'Waiting for the maintenance worker to release the restore points.' };
       }
-      if (run.spec.acknowledge === true && status.phase === 'Pending')
-        await acknowledgeMassDeletions(this.#api, cluster);
       return run.spec.type === 'Drill'
         ? await advanceDrillRun(runContext, this.#drillRequestedAtByRunUid)
         : await advanceBackupRun(runContext);

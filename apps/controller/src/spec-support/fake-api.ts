@@ -23,6 +23,7 @@ export class FakeApi implements KlosetApi {
   readonly deletions = new Set<string>();
   /** The requests to accept retention, as `CLUSTER SNAPSHOT`. */
   readonly acceptances: string[] = [];
+  readonly confirmations: Parameters<KlosetApi['confirmIncidents']>[] = [];
   hasMaintenanceWorker = true;
   readonly jobs = new Map<string, Partial<JobView>>();
   answer: ClusterProbe = { reachable: true, members: [], errors: [] };
@@ -61,6 +62,14 @@ export class FakeApi implements KlosetApi {
 
   probeCluster(): Promise<ClusterProbe> {
     return Promise.resolve(this.answer);
+  }
+
+  confirmIncidents(
+    ...request: Parameters<KlosetApi['confirmIncidents']>
+  ): ReturnType<KlosetApi['confirmIncidents']> {
+    if (request[1].incidents.includes('unknown')) return Promise.reject(problem(404, 'problem.not-found'));
+    this.confirmations.push(request);
+    return Promise.resolve({ state: this.hasMaintenanceWorker ? 'done' : 'waiting' });
   }
 
   acknowledgeMassDeletions(cluster: string): Promise<void> {

@@ -172,18 +172,16 @@ const PROBLEM_REASONS: Readonly<Partial<Record<ProblemCode, string>>> = {
   'backup.revoked-key': 'RevokedKeyInUse',
 };
 
-const NEW_CLUSTER_HINT = ' Only if it is a new cluster, create a BackupRun with newCluster: true.';
-/** How the remedies that need a person are carried out in Kubernetes. */
-const REMEDY_HINTS: Readonly<Partial<Record<ProblemCode, string>>> = {
-  'etcd.data-lost': ` To restore, create a RestoreRun.${NEW_CLUSTER_HINT}`,
-  'name.ambiguous': NEW_CLUSTER_HINT,
-  'etcd.mass-deletion': ' If it was intended, create a BackupRun with acknowledge: true.',
-  'retention.stopped':
-    ' If snapshots wait for acceptance, create a BackupRun whose acceptRetention is the ID of the newest one.',
-};
-
+/** Adds how the remedies that need a person are carried out in Kubernetes. */
 function describeProblem(problem: HealthProblem): string {
-  return formatWithAdvice(problem) + (REMEDY_HINTS[problem.code] ?? '');
+  const { code, incident } = problem;
+  return [
+    formatWithAdvice(problem),
+    ...(code === 'etcd.data-lost' ? ['To restore, create a RestoreRun.'] : []),
+    ...(incident === undefined || code === 'retention.held'
+      ? []
+      : [`Only if it was intended, create a BackupRun with confirm: ["${incident}"].`]),
+  ].join(' ');
 }
 
 /** Translates the cluster's open problems into the condition `Protected`. */

@@ -18,4 +18,9 @@ export { type StoredResult } from './stored-results.ts';
 export { decryptReading, encryptReading } from './encrypt-reading.ts';
 export { type MonitoredStatus, readStatusOnHost } from './host-monitor.ts';
 export { resolveEvidencePolicy } from './stored-evidence.ts';
-export { type OpenIncident, readOpenIncidents } from './open-incidents.ts';
+export {
+  classifyIncidentId,
+  isSameIncident,
+  type OpenIncident,
+  readOpenIncidents,
+} from './open-incidents.ts';

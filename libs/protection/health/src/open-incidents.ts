@@ -42,3 +42,27 @@ export async function readOpenIncidents(
     confirmedIds: confirmations.flatMap((each) => each.incidents),
   };
 }
+
+/** The rest of a mass deletion's id counts its namespaces and keys, so it changes while the deletion grows. */
+export function isSameIncident(a: string, b: string): boolean {
+  return a.split('/').slice(0, 3).join() === b.split('/').slice(0, 3).join();
+}
+
+/**
+ * Decides what an id in a confirmation refers to.
+ *
+ * @returns `earlier-count` for a known mass deletion whose alert has counted fewer keys, or that a weaker key has ended
+ */
+export function classifyIncidentId(
+  id: string,
+  openIds: readonly string[],
+  confirmedIds: readonly string[],
+): 'open' | 'earlier-count' | 'confirmed' | 'unknown' {
+  if (openIds.includes(id)) return 'open';
+  if (
+    /^deletion\/.*#\d+(#most)?$/.test(id) &&
+    [...openIds, ...confirmedIds].some((each) => isSameIncident(each, id))
+  )
+    return 'earlier-count';
+  return confirmedIds.includes(id) ? 'confirmed' : 'unknown';
+}

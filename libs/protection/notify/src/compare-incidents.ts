@@ -158,6 +158,7 @@ function buildIncidentNotification(
     cause,
     consequences: [...new Set(consequences.map((each) => PROBLEM_KINDS[each.code].title))],
     remedy: completeCommands(remedy, problem, store && findStoreAddress(store)),
+    incident: problem.incident,
     instructions: formatDeletionCommands(problem, store && findStoreAddress(store)),
     command: formatRecoveryCommand(problem, store && findStoreAddress(store)),
   };

@@ -189,7 +189,9 @@ export interface paths {
     put?: never;
     /**
      * Acknowledge a mass deletion, which closes the problem
-     * @description Needs the role `operator`.
+     * @description Prefer POST /v1/clusters/{cluster}/confirmations, which covers only what its caller has seen.
+     *
+     *     Needs the role `operator`.
      */
     post: operations['acknowledgeProblem'];
     delete?: never;
@@ -242,6 +244,28 @@ export interface paths {
     get: operations['searchBursts'];
     put?: never;
     post?: never;
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/clusters/{cluster}/confirmations': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    put?: never;
+    /**
+     * Confirm that a mass deletion, a new cluster or another incident was intended
+     * @description Ends the alarms of the named incidents. An administrator’s confirmation also releases the restore points that they hold, so restore what you need first. Restore points that stay held are listed as the problem `retention.held`. After confirming a new cluster, request a backup. The request can be repeated.
+     *
+     *     Needs the role `operator`.
+     */
+    post: operations['confirmIncidents'];
     delete?: never;
     options?: never;
     head?: never;
@@ -431,7 +455,7 @@ export interface paths {
     put?: never;
     /**
      * Accept a cluster’s snapshots and release the held ones
-     * @description If most keys disappear or another cluster uses the name, retention holds the earlier restore points. This confirms the incidents up to a snapshot, for the store and its replicas.
+     * @description Confirms the incidents up to a snapshot. Prefer POST /v1/clusters/{cluster}/confirmations, which names them.
      *
      *     Needs the role `admin`.
      */
@@ -1549,7 +1573,7 @@ export interface components {
       labels?: {
         [key: string]: string;
       };
-      /** @description Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. This needs the operator role. */
+      /** @description Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. This needs the operator role. Prefer POST /v1/clusters/{cluster}/confirmations, which names the incident. */
       newCluster?: boolean;
     };
     Burst: {
@@ -2080,6 +2104,8 @@ export interface components {
           | 'configuration.invalid'
           | 'retention.held'
           | 'schedule.paused';
+        /** @description The id that a confirmation of this problem names. */
+        incident?: string;
         message: string;
       }[];
       /**
@@ -2150,6 +2176,8 @@ export interface components {
           | 'configuration.invalid'
           | 'retention.held'
           | 'schedule.paused';
+        /** @description The id that a confirmation of this problem names. */
+        incident?: string;
         message: string;
       }[];
     };
@@ -2262,6 +2290,12 @@ export interface components {
       snapshots?: number;
       /** @description The newest revision that was verified against etcd's hashes. */
       verifiedUpTo?: number;
+    };
+    Confirmation: {
+      /** @description The `incident` of each open problem to confirm. */
+      incidents: string[];
+      /** @description Only ends the alarms, even for an administrator. */
+      keepRestorePoints?: boolean;
     };
     ConnectionTest: {
       /** @description The only addresses that services connect to, advertised member URLs included: host names with `*`, IP addresses and CIDR ranges, each with an optional `:PORT`. Default: any address. */
@@ -4287,6 +4321,8 @@ export interface components {
         code: string;
         command?: string;
         consequences: string[];
+        /** @description The id that a confirmation of this problem names. */
+        incident?: string;
         instructions?: string;
         problem: string;
         remedy: string;
@@ -4323,6 +4359,8 @@ export interface components {
         code: string;
         command?: string;
         consequences: string[];
+        /** @description The id that a confirmation of this problem names. */
+        incident?: string;
         instructions?: string;
         problem: string;
         remedy: string;
@@ -4362,6 +4400,8 @@ export interface components {
         code: string;
         command?: string;
         consequences: string[];
+        /** @description The id that a confirmation of this problem names. */
+        incident?: string;
         instructions?: string;
         problem: string;
         remedy: string;
@@ -4398,6 +4438,8 @@ export interface components {
         code: string;
         command?: string;
         consequences: string[];
+        /** @description The id that a confirmation of this problem names. */
+        incident?: string;
         instructions?: string;
         problem: string;
         remedy: string;
@@ -6463,7 +6505,7 @@ export interface components {
     };
     OpenProblem: {
       /**
-       * @description The request that carries out the remedy. `back-up` and `confirm-new-cluster` (with `newCluster`): POST /v1/clusters/{cluster}/backups. `acknowledge`: POST /v1/clusters/{cluster}/acknowledgements. `accept-retention`: POST /v1/clusters/{cluster}/retention/accept. `drill`: POST /v1/clusters/{cluster}/drill. `check`: POST /v1/stores/{store}/maintenance/check. `resume-schedule`: POST /v1/clusters/{cluster}/schedule/resume.
+       * @description The request that carries out the remedy. `back-up`: POST /v1/clusters/{cluster}/backups. `acknowledge`, `accept-retention` and `confirm-new-cluster`: POST /v1/clusters/{cluster}/confirmations, and for a new cluster then a backup. `drill`: POST /v1/clusters/{cluster}/drill. `check`: POST /v1/stores/{store}/maintenance/check. `resume-schedule`: POST /v1/clusters/{cluster}/schedule/resume.
        * @enum {string}
        */
       action?:
@@ -6550,6 +6592,8 @@ export interface components {
       endedAt?: string;
       /** @description The same while the problem is open. With `since`, it identifies one occurrence. */
       id: string;
+      /** @description The id that a confirmation of this problem names. */
+      incident?: string;
       /** @description For a mass deletion: lines of text with the commands that restore only the deleted keys, and acknowledge it. */
       instructions?: string;
       /**
@@ -7006,7 +7050,7 @@ export interface components {
       /** @description The retention policy. Missing if all snapshots are kept. */
       rules?: components['schemas']['RetentionRules'];
       stays: number;
-      /** @description Retention is stopped for this cluster until an administrator accepts its snapshots. */
+      /** @description An incident holds restore points of this cluster until an administrator confirms it. */
       stopped?: components['schemas']['RetentionStop'];
       /**
        * @description The name of a store in the configuration.
@@ -9119,6 +9163,15 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
+      /** @description Conflict with the current state: `incident.still-open`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
       /** @description Request too large: `http.too-large`. */
       413: {
         headers: {
@@ -9567,6 +9620,163 @@ export interface operations {
         };
       };
       /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  confirmIncidents: {
+    parameters: {
+      query?: never;
+      header?: never;
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody: {
+      content: {
+        /**
+         * @example {
+         *       "incidents": [
+         *         "deletion/2026-11-24T19:31/81734/1#412"
+         *       ]
+         *     }
+         */
+        'application/json': components['schemas']['Confirmation'];
+      };
+    };
+    responses: {
+      /** @description The change was applied. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['KeeperOrder'];
+        };
+      };
+      /** @description The change is queued for the `store-keeper` service. */
+      202: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['KeeperOrder'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `key.needs-keeper`, `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `cluster.unknown`, `problem.not-found`, `snapshot.not-found`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request timeout: `http.too-slow`. */
+      408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `incident.still-open`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request too large: `http.too-large`. */
+      413: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Unsupported media type: `http.wrong-type`. */
+      415: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `http.bad-body`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `definitions.no-key`, `order.not-authentic`, `redis.unreachable`, `redis.full`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */

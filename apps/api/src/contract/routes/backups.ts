@@ -86,7 +86,7 @@ const backupRequestSchema = z
       }),
     newCluster: z.boolean().optional().meta({
       description:
-        'Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. This needs the operator role.',
+        'Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. This needs the operator role. Prefer POST /v1/clusters/{cluster}/confirmations, which names the incident.',
     }),
   })
   .meta({ id: 'BackupRequest' });

@@ -57,6 +57,13 @@ const lastSnapshotSchema = z
   .object({ id: snapshotId, time, revision, proof, alarms, ageSeconds: count })
   .meta({ id: 'LastSnapshot' });
 
+const healthProblemSchema = z.object({
+  code: z.enum(PROBLEM_CODES),
+  message: z.string(),
+  advice: z.string(),
+  incident: z.string().optional().meta({ description: 'The id that a confirmation of this problem names.' }),
+});
+
 const healthSchema = z
   .object({
     status: z.enum(HEALTH_STATUSES).meta({
@@ -65,12 +72,10 @@ const healthSchema = z
     }),
     summary: z.string(),
     problems: z
-      .array(z.object({ code: z.enum(PROBLEM_CODES), message: z.string(), advice: z.string() }))
+      .array(healthProblemSchema)
       .readonly()
       .meta({ description: 'Why the cluster is unhealthy, the most serious reason first.' }),
-    warnings: z
-      .array(z.object({ code: z.enum(PROBLEM_CODES), message: z.string(), advice: z.string() }))
-      .readonly(),
+    warnings: z.array(healthProblemSchema).readonly(),
   })
   .meta({ id: 'ClusterHealth' });
 

@@ -12,6 +12,7 @@ import {
   time,
 } from '../common.ts';
 import { defineRoute } from '../route.ts';
+import { ORDER_PROBLEMS, orderResponses } from './retention.ts';
 
 const tag = 'Problems';
 
@@ -34,8 +35,12 @@ const openProblemSchema = z
     remedy: z.string(),
     action: z.enum(PROBLEM_ACTIONS).optional().meta({
       description:
-        'The request that carries out the remedy. `back-up` and `confirm-new-cluster` (with `newCluster`): POST /v1/clusters/{cluster}/backups. `acknowledge`: POST /v1/clusters/{cluster}/acknowledgements. `accept-retention`: POST /v1/clusters/{cluster}/retention/accept. `drill`: POST /v1/clusters/{cluster}/drill. `check`: POST /v1/stores/{store}/maintenance/check. `resume-schedule`: POST /v1/clusters/{cluster}/schedule/resume.',
+        'The request that carries out the remedy. `back-up`: POST /v1/clusters/{cluster}/backups. `acknowledge`, `accept-retention` and `confirm-new-cluster`: POST /v1/clusters/{cluster}/confirmations, and for a new cluster then a backup. `drill`: POST /v1/clusters/{cluster}/drill. `check`: POST /v1/stores/{store}/maintenance/check. `resume-schedule`: POST /v1/clusters/{cluster}/schedule/resume.',
     }),
+    incident: z
+      .string()
+      .optional()
+      .meta({ description: 'The id that a confirmation of this problem names.' }),
     restorePoint: z
       .object({ revision: revision.optional(), snapshot: snapshotId.optional() })
       .optional()
@@ -82,11 +87,49 @@ export const listOpenProblems = defineRoute({
   problems: ['cluster.unknown', 'redis.unreachable'],
 });
 
+export const confirmIncidents = defineRoute({
+  method: 'post',
+  path: '/v1/clusters/{cluster}/confirmations',
+  tag,
+  summary: 'Confirm that a mass deletion, a new cluster or another incident was intended',
+  description:
+    'Ends the alarms of the named incidents. An administrator’s confirmation also releases the restore points that they hold, so restore what you need first. Restore points that stay held are listed as the problem `retention.held`. After confirming a new cluster, request a backup. The request can be repeated.',
+  role: 'operator',
+  audit: { exempt: 'The confirmation entry names the caller.' },
+  params: clusterParams,
+  body: {
+    schema: z
+      .strictObject({
+        incidents: z
+          .array(z.string().min(1).max(200))
+          .min(1)
+          .max(100)
+          .meta({ description: 'The `incident` of each open problem to confirm.' }),
+        keepRestorePoints: z
+          .boolean()
+          .optional()
+          .meta({ description: 'Only ends the alarms, even for an administrator.' }),
+      })
+      .meta({ id: 'Confirmation' }),
+    example: { incidents: ['deletion/2026-11-24T19:31/81734/1#412'] },
+  },
+  answers: orderResponses,
+  problems: [
+    'cluster.unknown',
+    'problem.not-found',
+    'incident.still-open',
+    ...ORDER_PROBLEMS,
+    ...STORE_UNAVAILABLE,
+  ],
+});
+
 export const acknowledgeProblem = defineRoute({
   method: 'post',
   path: '/v1/clusters/{cluster}/acknowledgements',
   tag,
   summary: 'Acknowledge a mass deletion, which closes the problem',
+  description:
+    'Prefer POST /v1/clusters/{cluster}/confirmations, which covers only what its caller has seen.',
   role: 'operator',
   audit: { exempt: 'The confirmation entry names the caller.' },
   params: clusterParams,
@@ -104,7 +147,13 @@ export const acknowledgeProblem = defineRoute({
     example: { problem: 'etcd.mass-deletion/main/prod/81734' },
   },
   answers: { 204: { description: 'The acknowledgement is in the store.' } },
-  problems: ['cluster.unknown', 'problem.not-found', 'redis.unreachable', ...STORE_UNAVAILABLE],
+  problems: [
+    'cluster.unknown',
+    'problem.not-found',
+    'incident.still-open',
+    'redis.unreachable',
+    ...STORE_UNAVAILABLE,
+  ],
 });
 
 const reportedProblemSchema = z

@@ -57,7 +57,7 @@ const retentionPage = buildPageSchema('RetentionPage', decisionSchema, {
     .meta({ id: 'RetentionStop' })
     .optional()
     .meta({
-      description: 'Retention is stopped for this cluster until an administrator accepts its snapshots.',
+      description: 'An incident holds restore points of this cluster until an administrator confirms it.',
     }),
   newest: snapshotId.optional().meta({ description: 'The snapshot id to pass to `/retention/accept`.' }),
 });
@@ -87,11 +87,11 @@ export type OrderView = z.infer<typeof orderSchema>;
 
 const tag = 'Retention';
 const storeParameter = store.optional().meta({ description: 'Default: the cluster’s own store.' });
-const orderResponses = {
+export const orderResponses = {
   200: { description: 'The change was applied.', schema: orderSchema },
   202: { description: 'The change is queued for the `store-keeper` service.', schema: orderSchema },
 };
-const ORDER_PROBLEMS = [
+export const ORDER_PROBLEMS = [
   'definitions.no-key',
   'order.not-authentic',
   'key.needs-keeper',
@@ -121,7 +121,7 @@ export const acceptRetention = defineRoute({
   tag,
   summary: 'Accept a cluster’s snapshots and release the held ones',
   description:
-    'If most keys disappear or another cluster uses the name, retention holds the earlier restore points. This confirms the incidents up to a snapshot, for the store and its replicas.',
+    'Confirms the incidents up to a snapshot. Prefer POST /v1/clusters/{cluster}/confirmations, which names them.',
   role: 'admin',
   audit: { exempt: 'The confirmation entry names the caller.' },
   params: clusterParams,

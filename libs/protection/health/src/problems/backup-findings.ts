@@ -129,8 +129,8 @@ function* findEtcdProblems(
   acknowledged: readonly string[] = [],
 ): Generator<Finding> {
   const { id, time, lastUnambiguousId, alarms, database } = latest;
-  const isUnconfirmed =
-    lastUnambiguousId === undefined || !acknowledged.includes(buildNewClusterIncidentId(lastUnambiguousId));
+  const incident = buildNewClusterIncidentId(lastUnambiguousId ?? id);
+  const isUnconfirmed = lastUnambiguousId === undefined || !acknowledged.includes(incident);
   if (dataLoss !== undefined && isUnconfirmed)
     yield {
       code: 'etcd.data-lost',
@@ -140,6 +140,7 @@ function* findEtcdProblems(
         'Restore the cluster to the last write before the loss. If it was rebuilt on purpose, confirm that it is a new cluster.',
       restorePoint: { snapshot: dataLoss.snapshot },
       action: 'confirm-new-cluster',
+      incident,
     };
   else if (lastUnambiguousId !== undefined && isUnconfirmed)
     yield {
@@ -149,6 +150,7 @@ function* findEtcdProblems(
       remedy:
         'If the cluster was rebuilt, confirm that it is a new cluster. Otherwise give the other cluster a name of its own.',
       action: 'confirm-new-cluster',
+      incident,
     };
   if (latest.proof === 'mismatch')
     yield {

@@ -111,6 +111,7 @@ export function toHealthDocument(
     code: problem.code,
     message: problem.cause,
     advice: formatAdvice(problem),
+    incident: problem.incident,
   });
   return { status, summary, problems: problems.map(toEntry), warnings: warnings.map(toEntry) };
 }

@@ -15,6 +15,7 @@ export function* findHoldProblems(holds: NonNullable<MaintenanceEvidence['holds'
           ? 'The incident was confirmed without the owner key. To release the space, run `etcd-kloset confirm` with that key.'
           : 'The incident was confirmed without a maintenance key. To release the space, confirm it again with such a key.',
         action: needsOwner ? undefined : 'accept-retention',
+        incident: id,
       };
     else if (kind !== 'new-cluster')
       yield {

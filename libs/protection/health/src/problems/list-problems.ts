@@ -49,6 +49,7 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
       ...problemFields,
       id,
       severity: finding.severity ?? PROBLEM_KINDS[finding.code].severity,
+      incident: finding.incident ?? finding.acknowledgement,
       store: place.store,
       clusters: finding.clusters ?? clusters,
       hasUnknownClusters:

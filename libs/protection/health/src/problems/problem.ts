@@ -38,6 +38,11 @@ export interface Problem {
   readonly deleted?: { readonly hasObjects: boolean; readonly prefixes: readonly string[] } | undefined;
   /** The token that closes the problem when it is stored as acknowledged. */
   readonly acknowledgement?: string | undefined;
+  /**
+   * The id that a confirmation names. Default: the acknowledgement. An incident without one stays open until a new
+   * backup exists, or until a stronger key has confirmed it.
+   */
+  readonly incident?: string | undefined;
   /** The id of the problem that explains this one. Notifications report only that problem. */
   readonly causedBy?: string | undefined;
   /** When an outage ended (RFC 3339). It stays open while its clusters catch up. */
@@ -77,6 +82,7 @@ export interface Finding extends Pick<
   | 'restorePoint'
   | 'deleted'
   | 'acknowledgement'
+  | 'incident'
   | 'endedAt'
   | 'hasUnknownClusters'
 > {

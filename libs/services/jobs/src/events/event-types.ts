@@ -66,6 +66,7 @@ const incident = z.object({
   /** The titles of the problems that this one has caused. */
   consequences: z.array(z.string()),
   remedy: z.string(),
+  incident: z.string().optional().meta({ description: 'The id that a confirmation of this problem names.' }),
   /** For a mass deletion: lines of text with the commands that restore only the deleted keys, and acknowledge it. */
   instructions: z.string().optional(),
   /** The command that restores the state before a loss of data. */

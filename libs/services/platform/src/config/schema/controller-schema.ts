@@ -67,7 +67,7 @@ const rule = z.strictObject({
   }),
   allowAcceptRetention: booleanSchema().optional().meta({
     description:
-      'Whether these namespaces may resume the retention of their own clusters after a safety check has stopped it. Default: no.',
+      'Whether these namespaces may release the restore points that an incident of their own clusters holds. Default: no.',
   }),
   inheritBackups: z
     .array(textSchema({ pattern: /^[0-9a-f-]{36}$/, patternMessage: 'is not the UID of a namespace' }))

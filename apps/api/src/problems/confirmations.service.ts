@@ -1,0 +1,108 @@
+import { classifyIncidentId, isSameIncident, type Problem } from '@etcd-kloset/health';
+import { type Principal, type RegisteredCluster } from '@etcd-kloset/platform';
+import { Inject, Injectable } from '@nestjs/common';
+import { ApiError } from '../api-error.ts';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import { type InputOf } from '../contract/route.ts';
+import type * as routes from '../contract/routes/open-problems.ts';
+import { type OrderView } from '../contract/routes/retention.ts';
+import { OrdersService, releasesRestorePoints } from '../orders/orders.service.ts';
+import { ReadingsService } from '../store-index/readings.service.ts';
+import { ProblemsService } from './problems.service.ts';
+
+type ConfirmationRequest = InputOf<typeof routes.confirmIncidents>['body'];
+
+/** Confirms the incidents that a cluster's open problems name. */
+@Injectable()
+export class ConfirmationsService {
+  @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
+  @Inject(OrdersService) private readonly orders!: OrdersService;
+  @Inject(ProblemsService) private readonly problems!: ProblemsService;
+  @Inject(ReadingsService) private readonly readings!: ReadingsService;
+
+  /** @throws ApiError `problem.not-found` and `incident.still-open`; StorageError */
+  async confirm(
+    caller: Principal,
+    clusterName: string,
+    { incidents, keepRestorePoints }: ConfirmationRequest,
+  ): Promise<OrderView> {
+    const cluster = await this.clusterAccess.requireClusterOrLastKnown(caller, clusterName);
+    await this.readings.update(cluster);
+    const { open, confirmedIds } = await this.#readIncidents(cluster);
+    const openIds = open.map(({ incident }) => incident!);
+    const named = [...new Set(incidents)].flatMap((id) => {
+      const kind = classifyIncidentId(id, openIds, confirmedIds);
+      if (kind === 'unknown')
+        throw new ApiError('problem.not-found', `The cluster has no open incident with the id ${id}.`, {
+          advice: 'Nothing was changed. GET /v1/problems lists each id in the field `incident`.',
+        });
+      if (kind === 'confirmed') return [];
+      // A replica receives the confirmations of the cluster's own store.
+      const matches = open.filter(({ incident }) => incident === id);
+      const problem = matches.find(({ store }) => store === cluster.store) ?? matches[0];
+      const isHeld = problem?.code === 'retention.held';
+      if (isHeld && !releasesRestorePoints(caller, keepRestorePoints)) return [];
+      if (isHeld && problem.action === undefined)
+        throw new ApiError(
+          'incident.still-open',
+          `Only the owner key releases the restore points that ${id} holds.`,
+          {
+            advice:
+              'Nothing was changed. The owner of the store can run `etcd-kloset confirm` with that key.',
+          },
+        );
+      return { id, store: problem?.store ?? cluster.store, isHeld };
+    });
+
+    let state: OrderView['state'] = 'done';
+    for (const [store, ofStore] of Map.groupBy(named, ({ store }) => store)) {
+      const place = { name: cluster.name, store };
+      const ids = ofStore.map(({ id }) => id);
+      if (ofStore.some(({ isHeld }) => !isHeld))
+        await this.orders.confirm(caller, place, ids, { keepRestorePoints });
+      else if ((await this.orders.release(caller, place, ids)).state === 'waiting') state = 'waiting';
+    }
+    await this.readings.update(cluster);
+    this.problems.requestMonitorRound();
+    await this.#requireClosedDeletions(cluster, incidents);
+    return { state };
+  }
+
+  /** The older request, which names a problem or none. @throws ApiError `problem.not-found` */
+  async acknowledge(caller: Principal, clusterName: string, problemId: string | undefined): Promise<void> {
+    const cluster = await this.clusterAccess.requireClusterOrLastKnown(caller, clusterName);
+    const incidents = (await this.#readIncidents(cluster)).open.flatMap(({ id, acknowledgement }) =>
+      id === (problemId ?? id) ? (acknowledgement ?? []) : [],
+    );
+    if (incidents.length === 0)
+      throw new ApiError('problem.not-found', 'The cluster has no such problem that can be acknowledged.', {
+        advice:
+          'GET /v1/problems lists the open problems. Only those with the action `acknowledge` can be acknowledged.',
+      });
+    await this.confirm(caller, clusterName, { incidents });
+  }
+
+  async #readIncidents(
+    cluster: RegisteredCluster,
+  ): Promise<{ readonly open: readonly Problem[]; readonly confirmedIds: readonly string[] }> {
+    const { problemList, clusters } = await this.problems.assessOpenProblems([cluster]);
+    return {
+      open: problemList.problems.filter(
+        (problem) => problem.incident !== undefined && problem.clusters[0] === cluster.name,
+      ),
+      confirmedIds: clusters[0]!.acknowledged ?? [],
+    };
+  }
+
+  /** A mass deletion can have grown since its id was printed. */
+  async #requireClosedDeletions(cluster: RegisteredCluster, ids: readonly string[]): Promise<void> {
+    const grown = (await this.#readIncidents(cluster)).open.find(
+      ({ code, incident }) =>
+        code === 'etcd.mass-deletion' && ids.some((id) => id !== incident && isSameIncident(id, incident!)),
+    );
+    if (grown !== undefined)
+      throw new ApiError('incident.still-open', `The mass deletion has grown. ${grown.cause}`, {
+        advice: `The confirmation covers only the earlier part. If the rest was intended too, confirm ${grown.incident!}.`,
+      });
+  }
+}
