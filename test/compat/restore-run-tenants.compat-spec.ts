@@ -61,7 +61,7 @@ await describeWith(requireRestoreTools(), 'RestoreRuns under the chart’s permi
       await shop.start('cancelled');
       await shop.reach('cancelled', 'VerifyCluster');
       const paused = await readCluster('clusters-shop.etcd');
-      expect([paused.schedule?.paused, paused.followSeconds]).toEqual([true, undefined]);
+      expect(paused.suspended).toBe(true);
       expect(await countLines('cancelled')).toBeLessThanOrEqual(MAX_DESCRIBE_LINES);
       await bed.etcd.etcdctl(['put', '/tenant-a/served', 'x']);
       await shop.kubectl('delete restorerun cancelled --timeout=5m');

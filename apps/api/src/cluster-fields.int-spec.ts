@@ -33,6 +33,7 @@ const SAMPLES: ClusterRequest[] = [
     endpoints: ['http://127.0.0.1:1'],
     schedule: { cron: '0 0 1 1 *', paused: true },
     proof: 'source',
+    suspended: true,
   },
   {
     name: 'forwarded',

@@ -142,9 +142,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
   }
 
   /** Sets an interval that may be shorter than the configuration allows. */
-  function follow(followSeconds: number | undefined): void {
+  function follow(followSeconds: number | undefined, suspended?: boolean): void {
     const clusters = config.clusters as Record<string, Configuration['clusters'][string]>;
-    clusters['prod'] = { ...clusters['prod']!, followSeconds };
+    clusters['prod'] = { ...clusters['prod']!, followSeconds, suspended };
   }
 
   function start(): FollowerService {
@@ -196,6 +196,18 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the follower',
     expect(await events('cluster.gap')).toEqual([]);
     follow(undefined);
     await until(async () => (await readPosition()) === undefined);
+  });
+
+  it('stops while the cluster is suspended, and resumes without a new backup', async () => {
+    follow(0.2);
+    start();
+    await reached(await writer.put('a', 'evening'));
+    follow(0.2, true);
+    await until(async () => (await readPosition()) === undefined);
+    const revision = await writer.put('a', 'night');
+    follow(0.2);
+    await reached(revision);
+    expect(await snapshots()).toBe(1);
   });
 
   it('is replaced by another replica that resumes at its position', async () => {

@@ -15,6 +15,7 @@ import {
   type RegisteredCluster,
   BOOT,
   type Rounds,
+  getActiveFollowSeconds,
 } from '@etcd-kloset/platform';
 import { createLimiter, unlessAborted } from '@etcd-kloset/timing';
 import {
@@ -101,7 +102,7 @@ export class FollowerService implements OnApplicationBootstrap, BeforeApplicatio
     const { registry, stores } = this.#boot;
     const allClusters = await unlessAborted(registry.list(), signal);
     const continuousBackupClusters = allClusters.filter(
-      ({ store, followSeconds }) => followSeconds !== undefined && stores.hasKeyFor(store, 'backup'),
+      (cluster) => getActiveFollowSeconds(cluster) !== undefined && stores.hasKeyFor(cluster.store, 'backup'),
     );
     const enabledByName = new Map(continuousBackupClusters.map((cluster) => [cluster.name, cluster]));
     const assignedClusterNames = await this.#claimClusterShare([...enabledByName.keys()]);

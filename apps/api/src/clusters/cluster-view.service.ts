@@ -132,11 +132,12 @@ export class ClusterViewService {
   }
 
   async #readChangeLogStatus(
-    { name, store, followSeconds }: RegisteredCluster,
+    { name, store, followSeconds, suspended }: RegisteredCluster,
     reading: ClusterReading | undefined,
     isLate: boolean,
     now: Date,
   ): Promise<ClusterView['status']['followed']> {
+    if (suspended === true) return undefined;
     if (followSeconds === undefined) {
       const changeLog = reading?.stored.changeLog;
       if (changeLog?.follower === undefined || (changeLog.follower.nextRecordBy === undefined && !isLate))

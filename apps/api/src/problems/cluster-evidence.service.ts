@@ -21,6 +21,8 @@ import {
   findScheduleMissesRpoWarning,
   haveDifferentBackupTargets,
   type RegisteredCluster,
+  getActiveFollowSeconds,
+  getActiveSchedule,
 } from '@etcd-kloset/platform';
 import { mapWithYields, MINUTE_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
@@ -148,8 +150,11 @@ export class ClusterEvidenceService {
     lastRuns: LastRuns | undefined,
     now: Date,
   ): ClusterEvidence {
-    const { name, store, followSeconds } = cluster;
-    const { newest, restorable, policy } = this.readings.get(cluster).reading?.stored ?? {};
+    const { name, store } = cluster;
+    const followSeconds = getActiveFollowSeconds(cluster);
+    // An RPO in the owner's policy overrules a suspension.
+    const isSuspended = cluster.suspended === true && evidence.policy.rpoMs === undefined;
+    const { newest, restorable, policy, ownerPolicy } = this.readings.get(cluster).reading?.stored ?? {};
     const record = this.#lastKnownRegistrations.get(name);
     const isOwnPolicy = policy?.managedBy === 'services';
     const rpoSeconds = evidence.policy.rpoMs && evidence.policy.rpoMs / 1000;
@@ -187,6 +192,15 @@ export class ClusterEvidenceService {
           .sort()
           .at(-1),
         isPaused: cluster.schedule?.paused,
+        isSuspended,
+        // The stored policy misses a suspension that ends before the maintenance worker has recorded it.
+        resumedAt: [
+          evidence.policy.resumedAt,
+          ownerPolicy?.rpoMs === undefined ? record?.suspendedUntil : undefined,
+        ]
+          .filter((time) => time !== undefined)
+          .sort()
+          .at(-1),
         scheduleWarning: this.#findScheduleWarning(cluster),
       },
       ...(failure !== undefined &&
@@ -194,7 +208,9 @@ export class ClusterEvidenceService {
         (evidence.lastFailure !== undefined || !awaitsRepetition(failure, cluster, newest?.time)) && {
           lastFailure: { ...failure.error, at: failure.at },
         }),
-      ...(isOwnPolicy && evidence.follower?.isOptional !== true && { follower: undefined }),
+      ...((isSuspended || (isOwnPolicy && evidence.follower?.isOptional !== true)) && {
+        follower: undefined,
+      }),
       ...(followSeconds !== undefined && {
         follower: lastRuns && {
           storedUntil: lastRuns.followed.get(name)?.until,
@@ -270,8 +286,10 @@ export class ClusterEvidenceService {
     }
   }
 
-  #findScheduleWarning({ schedule, objectiveSeconds }: RegisteredCluster): string | undefined {
-    if (schedule === undefined || schedule.paused) return undefined;
+  #findScheduleWarning(cluster: RegisteredCluster): string | undefined {
+    const { objectiveSeconds } = cluster;
+    const schedule = getActiveSchedule(cluster);
+    if (schedule === undefined) return undefined;
     const scheduleCacheKey = `${objectiveSeconds ?? ''} ${schedule.timeZone} ${schedule.cron}`;
     const cachedWarning = this.#scheduleWarnings.get(scheduleCacheKey) ?? {
       warning: findScheduleMissesRpoWarning({ schedule, objectiveSeconds }),
@@ -284,10 +302,10 @@ export class ClusterEvidenceService {
 /** The failure of a scheduled backup is no problem until a repetition has failed too, so that a restart of etcd is silent. */
 function awaitsRepetition(
   { at, failingSince }: FailedBackup,
-  { schedule }: RegisteredCluster,
+  cluster: RegisteredCluster,
   snapshotTime = '',
 ): boolean {
-  if (failingSince === undefined || schedule?.paused !== false) return false;
+  if (failingSince === undefined || getActiveSchedule(cluster) === undefined) return false;
   const since = failingSince > snapshotTime ? failingSince : snapshotTime;
   return Date.parse(at) - Date.parse(since) < FAILURE_CONFIRMATION_MS;
 }

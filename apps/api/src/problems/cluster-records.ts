@@ -1,6 +1,6 @@
 /* What Redis remembers about each cluster for its health. If Redis loses it, the cluster counts as just added. */
 import { keys, orRedisError, type RedisHandle, unwrapReplies } from '@etcd-kloset/jobs/internal';
-import { backsItselfUp, type RegisteredCluster } from '@etcd-kloset/platform';
+import { backsItselfUp, getActiveFollowSeconds, type RegisteredCluster } from '@etcd-kloset/platform';
 
 export interface ClusterRecord {
   /** When the cluster was registered or first seen (RFC 3339). */
@@ -9,11 +9,14 @@ export interface ClusterRecord {
   readonly continuousSince: string;
   /** The newest snapshot that the name had when the cluster was registered. */
   readonly inheritedSnapshot: string | undefined;
+  /** When the cluster was last seen to be suspended (RFC 3339). */
+  readonly suspendedUntil: string | undefined;
 }
 
 const FIRST_SEEN = 'first-seen';
 const CONTINUOUS_SINCE = 'followed-since';
 const INHERITED = 'inherited-snapshots';
+const SUSPENDED_UNTIL = 'suspended-until';
 
 /** Reads the clusters' records from Redis, in the same order. A time that is not recorded yet defaults to `now`. */
 export async function readClusterRecords(
@@ -23,16 +26,16 @@ export async function readClusterRecords(
 ): Promise<ClusterRecord[]> {
   if (names.length === 0) return [];
   const redisPipeline = client.pipeline();
-  for (const hashName of [FIRST_SEEN, CONTINUOUS_SINCE, INHERITED])
+  for (const hashName of [FIRST_SEEN, CONTINUOUS_SINCE, INHERITED, SUSPENDED_UNTIL])
     redisPipeline.call('HMGET', [keys.schedule(prefix, hashName), ...names]);
-  const [firstSeenMs, continuousBackupSinceMs, inheritedSnapshotIds] = (await unwrapReplies(
-    redisPipeline.exec(),
-  )) as (string | null)[][];
+  const [firstSeenMs, continuousBackupSinceMs, inheritedSnapshotIds, suspendedUntilTimes] =
+    (await unwrapReplies(redisPipeline.exec())) as (string | null)[][];
   const toIsoTimeOrNow = (ms: string | null | undefined): string => new Date(Number(ms ?? now)).toISOString();
   return names.map((_, index) => ({
     registeredAt: toIsoTimeOrNow(firstSeenMs![index]),
     continuousSince: toIsoTimeOrNow(continuousBackupSinceMs![index]),
     inheritedSnapshot: inheritedSnapshotIds![index] ?? undefined,
+    suspendedUntil: suspendedUntilTimes![index] ?? undefined,
   }));
 }
 
@@ -43,7 +46,7 @@ export async function recordRegistration(
   inheritedSnapshot: string | undefined,
 ): Promise<void> {
   const redisPipeline = client.pipeline().hset(keys.schedule(prefix, FIRST_SEEN), name, Date.now());
-  for (const hashName of [CONTINUOUS_SINCE, INHERITED])
+  for (const hashName of [CONTINUOUS_SINCE, INHERITED, SUSPENDED_UNTIL])
     redisPipeline.hdel(keys.schedule(prefix, hashName), name);
   if (inheritedSnapshot !== undefined)
     redisPipeline.hset(keys.schedule(prefix, INHERITED), name, inheritedSnapshot);
@@ -52,7 +55,7 @@ export async function recordRegistration(
 
 /**
  * Records when each cluster was first seen and when its continuous backup was enabled, unless Redis already has these
- * times. Clusters from the configuration file, for example, get them here.
+ * times. Clusters from the configuration file, for example, get them here. It also records which clusters are suspended now.
  */
 export async function recordClusterFirstSeenTimes(
   { client, prefix }: RedisHandle,
@@ -66,7 +69,11 @@ export async function recordClusterFirstSeenTimes(
   const seenClusters = new Set(await orRedisError(client.hkeys(firstSeenKey)));
   const clustersWithFollowStartTime = new Set(await orRedisError(client.hkeys(continuousSinceKey)));
   const redisPipeline = client.pipeline();
-  for (const { name, followSeconds } of clusters.filter((each) => !backsItselfUp(each))) {
+  for (const cluster of clusters.filter((each) => !backsItselfUp(each))) {
+    const { name } = cluster;
+    const followSeconds = getActiveFollowSeconds(cluster);
+    if (cluster.suspended === true)
+      redisPipeline.hset(keys.schedule(prefix, SUSPENDED_UNTIL), name, now.toISOString());
     if (!seenClusters.has(name)) redisPipeline.hsetnx(firstSeenKey, name, +now);
     if (followSeconds !== undefined && !clustersWithFollowStartTime.has(name))
       redisPipeline.hsetnx(continuousSinceKey, name, +now);

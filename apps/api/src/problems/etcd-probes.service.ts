@@ -12,6 +12,8 @@ import {
   type Boot,
   type RegisteredCluster,
   resolveConnection,
+  getActiveFollowSeconds,
+  getActiveSchedule,
 } from '@etcd-kloset/platform';
 import { createLimiter, HOUR_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
@@ -86,7 +88,7 @@ export class EtcdProbesService {
     signal.throwIfAborted();
     // Only a backup proves that the services have reached this etcd. Without one, `recover` could not help either.
     if (this.readings.get(cluster).reading?.stored.newest === undefined) return PROBE_INTERVAL_MS;
-    const isRegular = cluster.schedule?.paused === false || cluster.followSeconds !== undefined;
+    const isRegular = (getActiveSchedule(cluster) ?? getActiveFollowSeconds(cluster)) !== undefined;
     const { obstacle, quorumLoss } = isRegular ? await this.#probe(cluster, state, signal) : NO_OBSTACLE;
     const stored = this.readings.get(cluster).reading?.stored;
     if (stored?.newest === undefined) return PROBE_INTERVAL_MS;

@@ -6,7 +6,7 @@ import {
   type RequestJob,
   REQUESTS_QUEUE,
 } from '@etcd-kloset/jobs/internal';
-import { type Boot, PlatformError, type RegisteredCluster } from '@etcd-kloset/platform';
+import { type Boot, PlatformError, type RegisteredCluster, getActiveSchedule } from '@etcd-kloset/platform';
 import { type Job, type Worker } from 'bullmq';
 import { ApiError } from '../api-error.ts';
 import {
@@ -77,8 +77,8 @@ async function processRequest(
       },
     );
   }
-  const { schedule } = cluster;
-  if (schedule === undefined || schedule.paused) return 'skipped';
+  const schedule = getActiveSchedule(cluster);
+  if (schedule === undefined) return 'skipped';
   return startScheduledBackup(
     { redis, metrics: boot.metrics },
     backupQueue,

@@ -1,6 +1,11 @@
 /* When the scheduled backups of a cluster start: at their due times, plus the cluster's jitter. */
 import { hash } from 'node:crypto';
-import { type ClusterDefinition, type ClusterSchedule, type RegisteredCluster } from '@etcd-kloset/platform';
+import {
+  type ClusterDefinition,
+  type ClusterSchedule,
+  type RegisteredCluster,
+  getActiveSchedule,
+} from '@etcd-kloset/platform';
 import { listNextDueTimes } from '@etcd-kloset/tasks';
 import { type ScheduleView } from '../contract/routes/schedules.ts';
 
@@ -37,8 +42,8 @@ export function describeSchedule(cluster: RegisteredCluster, now: Date): Schedul
  * passed.
  */
 export function listNextRuns(cluster: RegisteredCluster, now: Date, count: number): Date[] {
-  const { schedule } = cluster;
-  if (schedule === undefined || schedule.paused) return [];
+  const schedule = getActiveSchedule(cluster);
+  if (schedule === undefined) return [];
   const jitterDelayMs = computeJitterDelayMs(cluster, schedule);
   return listNextDueTimes(schedule, new Date(now.getTime() - jitterDelayMs), count).map(
     (dueTime) => new Date(dueTime.getTime() + jitterDelayMs),

@@ -1,5 +1,5 @@
 import { clusterByName } from '@etcd-kloset/kloset';
-import { startBackgroundLoop } from '@etcd-kloset/platform';
+import { startBackgroundLoop, getActiveSchedule } from '@etcd-kloset/platform';
 import { listNextDueTimes, readUnservedSince } from '@etcd-kloset/tasks';
 import { mapConcurrently, MINUTE_MS, unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
@@ -40,9 +40,9 @@ export class ScheduleTasks extends BackgroundService {
         // A failure for one cluster must not delay the others.
         await startDueBackups(context, cluster).catch((error: unknown) => errors.push(error));
       });
-      const nextDueTimesMs = clusters.flatMap(({ schedule }) =>
-        schedule === undefined || schedule.paused ? [] : listNextDueTimes(schedule, startedAt, 1).map(Number),
-      );
+      const nextDueTimesMs = clusters
+        .flatMap((cluster) => getActiveSchedule(cluster) ?? [])
+        .flatMap((schedule) => listNextDueTimes(schedule, startedAt, 1).map(Number));
       const msUntilNextDueTime = Math.min(...nextDueTimesMs) - Date.now();
       if (msUntilNextDueTime < MINUTE_MS && !signal.aborted)
         wakeTimer = setTimeout(() => loop.wake(), Math.max(0, msUntilNextDueTime));

@@ -16,6 +16,7 @@ import {
   type ClusterDefinition,
   type ClusterSchedule,
   type RegisteredCluster,
+  getActiveSchedule,
 } from '@etcd-kloset/platform';
 import { isMissed, listDueSnapshots } from '@etcd-kloset/tasks';
 import { MINUTE_MS } from '@etcd-kloset/timing';
@@ -62,11 +63,12 @@ export async function startDueBackups(
   clock = (): Date => new Date(),
 ): Promise<void> {
   const { redis, queues, askStore, firstSeen } = context;
-  const { name, store, schedule } = cluster;
+  const { name, store } = cluster;
+  const schedule = getActiveSchedule(cluster);
   const queue = queues.backups.get(store);
   if (queue === undefined) return;
   const state: ScheduleState = await orRedisError(redis.client.hgetall(scheduleStateKey(redis, name)));
-  if (schedule === undefined || schedule.paused) {
+  if (schedule === undefined) {
     firstSeen.delete(name);
     if (state.times !== NONE) await resetScheduleState(redis, name);
     return;

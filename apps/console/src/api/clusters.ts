@@ -40,6 +40,6 @@ export function hasOwnSchedule(cluster: Cluster): boolean {
   );
 }
 
-export function hasContinuousBackup({ followSeconds, status }: Cluster): boolean {
-  return followSeconds !== undefined || status.followed !== undefined;
+export function hasContinuousBackup({ followSeconds, suspended, status }: Cluster): boolean {
+  return suspended !== true && (followSeconds !== undefined || status.followed !== undefined);
 }

@@ -51,6 +51,7 @@ export default function SettingsTab({ cluster }: { readonly cluster: Cluster }) 
           {(allStores) => <ClusterForm stores={allStores} cluster={cluster} onSaved={notifyAndOpenCluster} />}
         </QueryResult>
       )}
+      {!backsItselfUp(cluster) && <SuspendCluster cluster={cluster} />}
       <RetireCluster cluster={cluster} />
     </Stack>
   );
@@ -137,6 +138,38 @@ function StoredPolicy({
           ))}
         </dl>
       )}
+    </Stack>
+  );
+}
+
+function SuspendCluster({ cluster }: { readonly cluster: Cluster }) {
+  const isSuspended = cluster.suspended === true;
+  const suspendMutation = useMutationWithNotification(
+    () =>
+      bodyOf(
+        api.PATCH('/v1/clusters/{cluster}', {
+          params: { path: { cluster: cluster.name } },
+          body: { suspended: isSuspended ? null : true },
+        }),
+      ),
+    ({ suspended }) => (suspended === true ? 'The cluster is suspended.' : 'The cluster is resumed.'),
+  );
+  return (
+    <Stack gap="xs" maw={920} component="section" aria-label="Suspend cluster">
+      <Title order={2}>Suspend cluster</Title>
+      <Text size="sm">
+        Suspend the cluster while its etcd is stopped on purpose. Scheduled and continuous backups stop, and
+        so do their alerts.
+      </Text>
+      <Group gap="xs">
+        <Button
+          variant="default"
+          loading={suspendMutation.isPending}
+          onClick={() => suspendMutation.mutate()}
+        >
+          {isSuspended ? 'Resume cluster' : 'Suspend cluster'}
+        </Button>
+      </Group>
     </Stack>
   );
 }

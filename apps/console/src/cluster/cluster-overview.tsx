@@ -57,7 +57,7 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
   return (
     <Stack gap="lg">
       <Stack gap="xs" className="hidden-if-empty">
-        {health.status === 'unscheduled' && <Text size="sm">{health.summary}</Text>}
+        {['unscheduled', 'suspended'].includes(health.status) && <Text size="sm">{health.summary}</Text>}
         <ClusterProblems
           cluster={cluster}
           problems={listClusterProblems(cluster, problemsQueryResult.data ?? [])}
@@ -117,7 +117,9 @@ function ClusterFacts({
           <>
             <code>{cluster.schedule.cron}</code> {cluster.schedule.timeZone}
             <div className="dim small">
-              {cluster.schedule.paused ? (
+              {cluster.suspended === true ? (
+                'suspended'
+              ) : cluster.schedule.paused ? (
                 <Status tone="warning">paused</Status>
               ) : (
                 schedule &&

@@ -10,6 +10,7 @@ export const STATES = {
   warnings: { tone: 'warning', title: 'With warnings' },
   starting: { tone: 'busy', title: 'Starting' },
   unscheduled: { tone: 'none', title: 'Unscheduled' },
+  suspended: { tone: 'none', title: 'Suspended' },
   healthy: { tone: 'good', title: 'Healthy' },
   retired: { tone: 'none', title: 'Retired' },
 } satisfies Record<string, { tone: Tone; title: string }>;

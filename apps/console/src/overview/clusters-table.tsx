@@ -117,6 +117,8 @@ function ClusterRows({ cluster, problems, isUrgent }: ClusterRowsProps) {
         <td className="dim">
           {runningJob !== undefined ? (
             <Status tone="busy">{runningJob.state === 'running' ? 'running' : 'queued'}</Status>
+          ) : cluster.suspended === true ? (
+            'suspended'
           ) : cluster.schedule?.paused === true ? (
             'paused'
           ) : hasOwnSchedule(cluster) ? (

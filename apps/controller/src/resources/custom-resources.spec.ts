@@ -25,7 +25,12 @@ describe('the CustomResourceDefinitions', () => {
   it('give a BackupTarget every field of a cluster definition, except those that the controller sets', () => {
     const [target] = buildBackupCrds() as [Definition];
     const { spec } = target.spec.versions[0].schema.openAPIV3Schema.properties;
-    const { name: _, allowedEndpoints: _limit, ...definition } = clusterDefinitionSchema.shape;
+    const {
+      name: _,
+      allowedEndpoints: _limit,
+      suspended: _suspended,
+      ...definition
+    } = clusterDefinitionSchema.shape;
     expect(Object.keys(spec.properties).sort()).toEqual(
       [...Object.keys(definition), 'retention', 'suspend'].sort(),
     );

@@ -13,7 +13,7 @@ export interface Schema {
 
 /** The API's cluster schema, without the fields that the controller fills in itself. */
 export const DEFINITION = z.toJSONSchema(
-  clusterDefinitionSchema.omit({ name: true, attach: true, allowedEndpoints: true }),
+  clusterDefinitionSchema.omit({ name: true, attach: true, allowedEndpoints: true, suspended: true }),
   {
     io: 'input',
   },

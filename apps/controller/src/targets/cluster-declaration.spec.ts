@@ -96,17 +96,15 @@ describe('the cluster that a BackupTarget declares', () => {
     expect(Object.keys(definition).sort()).toEqual(['allowedEndpoints', 'endpoints', 'labels', 'store']);
   });
 
-  it('expects no backups while it is suspended', () => {
-    const spec = {
-      schedule: { cron: '0 * * * *' },
-      objectiveSeconds: 7200,
-      followSeconds: 60,
-      suspend: true,
-    };
-    const { definition } = buildCheckedClusterDeclaration(config, found(spec));
-    expect(definition).toMatchObject({ schedule: { cron: '0 * * * *', paused: true } });
-    expect(Object.keys(definition).filter((key) => key.endsWith('Seconds'))).toEqual([]);
-  });
+  it.each([true, false, undefined])(
+    'keeps its settings, and is suspended only with suspend: true (%s)',
+    (suspend) => {
+      const settings = { schedule: { cron: '0 * * * *' }, objectiveSeconds: 7200, followSeconds: 60 };
+      const { definition } = buildCheckedClusterDeclaration(config, found({ ...settings, suspend }));
+      expect(definition).toMatchObject(settings);
+      expect(definition['suspended']).toBe(suspend === true ? true : undefined);
+    },
+  );
 
   it.each([
     ['a namespace without a rule', found({}, undefined, 'shopping')],

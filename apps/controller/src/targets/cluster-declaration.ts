@@ -94,13 +94,11 @@ export function buildCheckedClusterDeclaration(config: DeclareConfig, foundTarge
       'Invalid',
       `The cluster name ${cluster} is too long for the API. Give the BackupTarget a shorter name.`,
     );
-  const definition = toClusterDefinition(spec, () => undefined);
   return {
     cluster,
     definition: {
-      ...(spec.suspend === true || isRestoring ? toSuspendedDefinition(definition) : definition),
-      // The RPO still applies during a restore, so that a restore that never ends is noticed.
-      ...(isRestoring && spec.suspend !== true && { objectiveSeconds: definition['objectiveSeconds'] }),
+      ...toClusterDefinition(spec, () => undefined),
+      ...((spec.suspend === true || isRestoring) && { suspended: true }),
       allowedEndpoints,
       labels: {
         ...validateAndMergeLabels(spec.labels, namespaceRule.labels),
@@ -112,19 +110,6 @@ export function buildCheckedClusterDeclaration(config: DeclareConfig, foundTarge
       },
     },
   };
-}
-
-/**
- * Pauses the schedule and disables the RPO check and continuous backup, so that nothing connects to a
- * suspended cluster.
- */
-function toSuspendedDefinition({
-  schedule,
-  objectiveSeconds: _rpo,
-  followSeconds: _follow,
-  ...rest
-}: Record<string, unknown>): object {
-  return { ...rest, ...(typeof schedule === 'object' && { schedule: { ...schedule, paused: true } }) };
 }
 
 /**

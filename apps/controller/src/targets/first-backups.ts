@@ -43,7 +43,8 @@ export class FirstBackups {
    * Requests a backup if the resource has none, because the first scheduled backup may be up to a day later.
    */
   async requestBackupIfNone(target: BackupTarget, view: ClusterView): Promise<void> {
-    const { schedule, status } = view;
+    const { schedule, suspended, status } = view;
+    if (suspended === true) return;
     const firstBackupTracking = this.#getTargetState(target);
     // A running backup may still use the previous resource's definition.
     if (schedule?.paused !== false || status.snapshots === undefined || status.running !== undefined) return;

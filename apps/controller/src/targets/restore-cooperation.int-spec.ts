@@ -88,18 +88,18 @@ describe('a BackupTarget', () => {
     expect(api.writes).toEqual(['new shop.etcd']);
   });
 
-  it('has no schedule and no continuous backup while a RestoreRun pauses it, also across a restart', async () => {
+  it('is suspended while a RestoreRun pauses it, also across a restart', async () => {
     const readBackups = (): unknown[] => {
-      const { schedule, followSeconds, objectiveSeconds } = api.registered.get('shop.etcd')!;
-      return [schedule?.paused, followSeconds, objectiveSeconds];
+      const { suspended, followSeconds, objectiveSeconds } = api.registered.get('shop.etcd')!;
+      return [suspended, followSeconds, objectiveSeconds];
     };
     for (paused of [['shop.etcd'], undefined]) {
       await reconcile();
-      expect(readBackups()).toEqual([true, undefined, 7200]);
+      expect(readBackups()).toEqual([true, 10, 7200]);
     }
     paused = [];
     await reconcile();
-    expect(readBackups()).toEqual([false, 10, 7200]);
+    expect(readBackups()).toEqual([undefined, 10, 7200]);
   });
 
   it('makes a BackupRun wait while a RestoreRun pauses it', async () => {

@@ -226,7 +226,7 @@ export class TargetReconciler {
       );
       if (registrationResult === undefined) return undefined;
       ({ view: registeredCluster, missing: missingOptionalSecretNames } = registrationResult);
-      if (target.spec.suspend !== true && !isRestoring)
+      if (registeredCluster.suspended !== true)
         this.#probes.queueProbeIfDue(registeredCluster, target.metadata.namespace!);
     } catch (error) {
       registrationProblem = toTargetProblem(error, 'ApiFailed');

@@ -13,7 +13,7 @@ import {
   toSnapshotEvidence,
 } from './problems/evidence.ts';
 import { type StoredEvidence, resolveEvidencePolicy } from './stored-evidence.ts';
-import { mapLimits } from '@etcd-kloset/kloset/policy-settings';
+import { type LimitName, mapLimits } from '@etcd-kloset/kloset/policy-settings';
 
 export interface Expectations extends Pick<HealthPolicy, 'drillRemedy' | 'registeredAt'> {
   readonly overrides?: PolicyOverrides | undefined;
@@ -52,6 +52,8 @@ export function toClusterEvidence(
       needsNewerKey: true,
       readError: NEWER_KEY_NEEDED,
     };
+  const isSuspended = policy.suspended === true && policy.rpoMs === undefined;
+  const follower = toFollowerEvidence(stored, effective, now);
   return {
     ...stored.operations,
     ...toMaintenanceEvidence(stored, now),
@@ -60,6 +62,8 @@ export function toClusterEvidence(
     policy: {
       ...expected,
       isPaused: policy.schedule?.paused,
+      isSuspended,
+      resumedAt: isNamedByCaller(effective, 'rpoMs') ? undefined : stored.resumedAt,
       hostCount: policy.managedBy === 'setup' ? newest?.etcd.members.length : undefined,
     },
     backups: {
@@ -76,8 +80,13 @@ export function toClusterEvidence(
     lastFailure: stored.lastFailure,
     readiness: stored.readiness,
     changeLog: stored.changeLog,
-    follower: toFollowerEvidence(stored, effective, now),
+    follower: isSuspended && follower?.isOptional === true ? undefined : follower,
   };
+}
+
+/** A limit that the caller names applies at once, without a grace period. */
+function isNamedByCaller({ findSource }: EffectivePolicy, limit: LimitName): boolean {
+  return ['option', 'variable'].includes(findSource(limit));
 }
 
 /** Whether the backups of a cluster without a policy ended long ago. */
@@ -137,9 +146,10 @@ export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): Mainte
 
 function toFollowerEvidence(
   { changeLog, followerExpectedSince }: StoredEvidence,
-  { policy: { maxLagMs }, findSource }: EffectivePolicy,
+  effective: EffectivePolicy,
   now: Date,
 ): ClusterEvidence['follower'] {
+  const { maxLagMs } = effective.policy;
   const { follower } = changeLog ?? {};
   const position = {
     storedUntil: (follower?.upToDateAt ?? changeLog?.time)?.toISOString(),
@@ -159,6 +169,6 @@ function toFollowerEvidence(
   return {
     ...position,
     maxLagMs,
-    enabledAt: ['option', 'variable'].includes(findSource('maxLagMs')) ? undefined : followerExpectedSince,
+    enabledAt: isNamedByCaller(effective, 'maxLagMs') ? undefined : followerExpectedSince,
   };
 }

@@ -95,6 +95,8 @@ export interface StoredEvidence extends LockEvidence {
   readonly policy?: ProtectionPolicy | undefined;
   /** Since when the policy has limited the lag of continuous backup. */
   readonly followerExpectedSince?: string | undefined;
+  /** When the policy last ended a suspension. */
+  readonly resumedAt?: string | undefined;
   /** When an administrator retired the cluster, unless it has been backed up since. */
   readonly retiredAt?: string | undefined;
   /** The policy that the owner has signed. The configuration of the services cannot loosen it. */
@@ -205,6 +207,9 @@ export async function readStoredEvidence(
     ownerPolicy: layers.owner,
     followerExpectedSince:
       history[history.findLastIndex((each) => each.policy?.maxLagMs === undefined) + 1]?.time.toISOString(),
+    resumedAt: history
+      .findLast((each, index) => !each.policy?.suspended && history[index - 1]?.policy?.suspended)
+      ?.time.toISOString(),
     retiredAt: await readRetirementTime(cluster, history.length > 0, newestSnapshot?.time),
     taskResults,
     lastFailure: await readBackupFailure(cluster, journal, newestSnapshot),

@@ -1796,6 +1796,8 @@ export interface components {
         certificateExpiresAt?: string;
         fields: ('ca' | 'cert' | 'key' | 'password' | 'apiServerCa' | 'apiServerToken')[];
       };
+      /** @description Set this while etcd is intentionally stopped. It stops the schedule, continuous backup and connection tests, and the RPO does not apply. */
+      suspended?: boolean;
       /** @description File paths are shown only to administrators. */
       tls?: {
         caFile?: string;
@@ -2012,6 +2014,8 @@ export interface components {
       readonly storedAttachments?: unknown;
       /** @description Ignored. */
       readonly storedCredentials?: unknown;
+      /** @description Set this while etcd is intentionally stopped. It stops the schedule, continuous backup and connection tests, and the RPO does not apply. */
+      suspended?: boolean;
       tls?: {
         caFile?: string;
         certFile?: string;
@@ -2109,10 +2113,10 @@ export interface components {
         message: string;
       }[];
       /**
-       * @description `unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO. `starting`: the cluster was just added. `unknown`: evidence is missing, and `summary` says why. `retired`: only in the list of retired clusters.
+       * @description `unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO. `starting`: the cluster was just added or resumed. `suspended`: its definition says so, and there is no critical problem. `unknown`: evidence is missing, and `summary` says why. `retired`: only in the list of retired clusters.
        * @enum {string}
        */
-      status: 'healthy' | 'unhealthy' | 'unscheduled' | 'starting' | 'unknown' | 'retired';
+      status: 'healthy' | 'unhealthy' | 'unscheduled' | 'starting' | 'unknown' | 'retired' | 'suspended';
       summary: string;
       readonly warnings: {
         advice: string;
@@ -2223,6 +2227,7 @@ export interface components {
       requireProof?: unknown;
       schedule?: unknown;
       store?: unknown;
+      suspended?: unknown;
       tls?: unknown;
     };
     ClusterProbe: {
@@ -2395,6 +2400,8 @@ export interface components {
         timeZone?: string;
       };
       store?: string;
+      /** @description Set this while etcd is intentionally stopped. It stops the schedule, continuous backup and connection tests, and the RPO does not apply. */
+      suspended?: boolean;
       tls?: {
         caFile?: string;
         certFile?: string;
@@ -6481,6 +6488,8 @@ export interface components {
         timeZone?: string;
       };
       store: string;
+      /** @description Set this while etcd is intentionally stopped. It stops the schedule, continuous backup and connection tests, and the RPO does not apply. */
+      suspended?: boolean;
       tls?: {
         caFile?: string;
         certFile?: string;

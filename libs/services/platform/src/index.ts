@@ -13,6 +13,8 @@ export {
   backsItselfUp,
   haveDifferentBackupTargets,
   TARGET_UID,
+  getActiveFollowSeconds,
+  getActiveSchedule,
 } from './config/cluster-definition.ts';
 export {
   type ApiConfig,

@@ -68,7 +68,7 @@ const healthSchema = z
   .object({
     status: z.enum(HEALTH_STATUSES).meta({
       description:
-        '`unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO. `starting`: the cluster was just added. `unknown`: evidence is missing, and `summary` says why. `retired`: only in the list of retired clusters.',
+        '`unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO. `starting`: the cluster was just added or resumed. `suspended`: its definition says so, and there is no critical problem. `unknown`: evidence is missing, and `summary` says why. `retired`: only in the list of retired clusters.',
     }),
     summary: z.string(),
     problems: z

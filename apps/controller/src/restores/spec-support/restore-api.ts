@@ -93,5 +93,5 @@ export class FakeRestoreApi implements RestoreApi {
     Promise.resolve({ reachable: true, quorum: this.hasQuorum, members: [], errors: [] });
 
   getCluster: RestoreApi['getCluster'] = (name) =>
-    Promise.resolve({ schedule: { paused: this.isPaused(name) } } as ClusterView);
+    Promise.resolve({ schedule: { paused: false }, suspended: this.isPaused(name) } as ClusterView);
 }

@@ -75,7 +75,7 @@ export const determineUsersToRestore: Step = async (context) => {
   return doneResult(`Users: ${usersSummary}.`, { usersBackup, usersFrom });
 };
 
-/** The BackupTarget reconciler sees that this step has started, and registers the clusters as paused. */
+/** The BackupTarget reconciler sees that this step has started, and registers the clusters as suspended. */
 export const awaitBackupPauseAndCancelJobs: Step = async (context) => {
   const { api } = context;
   const clusters = listDestinationClusters(context);
@@ -84,7 +84,10 @@ export const awaitBackupPauseAndCancelJobs: Step = async (context) => {
     for (const cluster of clusters) {
       const registeredCluster = await api.getCluster(cluster).catch(ignorePermanentApiError);
       if (registeredCluster === undefined) continue;
-      if (registeredCluster.schedule?.paused === false || registeredCluster.followSeconds !== undefined)
+      if (
+        registeredCluster.suspended !== true &&
+        (registeredCluster.schedule?.paused === false || registeredCluster.followSeconds !== undefined)
+      )
         notPausedReason = `${cluster} is not paused yet.`;
       // Cancel unfinished jobs, because a retry could read the restored data before it is verified.
       else

@@ -51,7 +51,7 @@ function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Find
       cause: cluster.readError!,
       remedy: "Ask the store's owner for a new key.",
     };
-  if (lastFailure !== undefined)
+  if (lastFailure !== undefined && !isCoveredBySuspension(cluster.policy, lastFailure.at))
     yield {
       code: 'backup.failed',
       ...((cluster.policy.hostCount ?? 1) > 1 &&
@@ -63,13 +63,18 @@ function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Find
       action: 'back-up',
       hasOwnCause: isFailureOfEtcd(lastFailure),
     };
-  yield* findReadinessProblems(cluster, now);
+  if (cluster.policy.isSuspended !== true) yield* findReadinessProblems(cluster, now);
   if (backups !== undefined) yield* findBackupProblems(cluster, backups, now);
   yield* massDeletions.map(buildMassDeletionFinding);
   yield* findChangeLogProblems(cluster, now);
   yield* findMaintenanceProblems(cluster, cluster.policy, now);
   yield* findPolicyProblems(cluster.policyViolations);
   yield* findSetupProblems(cluster, now);
+}
+
+/** Whether a failure to reach etcd at this time is no problem, because the cluster is suspended or has been resumed since. */
+export function isCoveredBySuspension({ isSuspended, resumedAt = '' }: HealthPolicy, time: string): boolean {
+  return isSuspended === true || time <= resumedAt;
 }
 
 function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {

@@ -119,6 +119,10 @@ export interface HealthPolicy extends Readonly<Partial<Record<LimitName, number 
   /** The number of hosts of `setup`. Another host takes over a backup that one has failed to take. */
   readonly hostCount?: number | undefined;
   readonly isPaused?: boolean | undefined;
+  /** The cluster's etcd is stopped on purpose, so it cannot be backed up. */
+  readonly isSuspended?: boolean | undefined;
+  /** When the last suspension ended. The cluster has one RPO from then for its next backup. */
+  readonly resumedAt?: string | undefined;
   /** Why the schedule cannot meet the RPO. */
   readonly scheduleWarning?: string | undefined;
 }

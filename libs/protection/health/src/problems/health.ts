@@ -11,6 +11,7 @@ export const HEALTH_STATUSES = [
   'starting',
   'unknown',
   'retired',
+  'suspended',
 ] as const;
 
 export interface Health {
@@ -57,6 +58,13 @@ export function assessHealth(
   const { time, isImport } = backups!.restorable!;
   const backupAgeText = formatDuration(Math.max(0, Date.parse(list.time) - Date.parse(time)));
   const lastBackupSentence = `The last ${isImport ? 'imported' : 'verified'} backup is ${backupAgeText} old.`;
+  if (policy.isSuspended === true)
+    return {
+      status: 'suspended',
+      summary: `The cluster is suspended, so it is not backed up. ${lastBackupSentence}`,
+      problems: criticalProblems,
+      warnings,
+    };
   return policy.rpoMs === undefined
     ? {
         status: 'unscheduled',
@@ -81,16 +89,23 @@ const RPO_STATES: readonly (readonly [ProblemCode, RpoState])[] = [
   ['backup.too-old', 'too-old'],
 ];
 
-/** Whether the cluster was just added, and still has time for its first backup. */
-export function isAwaitingFirstBackup({ unconfirmed }: ProblemList, cluster: string): boolean {
+function findPostponedRpoState({ unconfirmed }: ProblemList, cluster: string): RpoState | undefined {
   const postponedCodes = unconfirmed.find((each) => each.cluster === cluster)?.postponed ?? [];
-  return RPO_STATES.some(([code]) => postponedCodes.includes(code));
+  return RPO_STATES.find(([code]) => postponedCodes.includes(code))?.[1];
+}
+
+/** Whether the cluster was just added or resumed, and still has time for its first backup. */
+export function isAwaitingFirstBackup(list: ProblemList, cluster: string): boolean {
+  return findPostponedRpoState(list, cluster) !== undefined;
 }
 
 /** What the list says about the RPO of a cluster whose store has been read. */
 export function getRpoState(list: ProblemList, cluster: string): RpoState {
-  if (isAwaitingFirstBackup(list, cluster)) return 'missing';
-  return RPO_STATES.find(([code]) => hasProblem(list, cluster, code))?.[1] ?? 'ok';
+  return (
+    findPostponedRpoState(list, cluster) ??
+    RPO_STATES.find(([code]) => hasProblem(list, cluster, code))?.[1] ??
+    'ok'
+  );
 }
 
 export type DrillState = 'ok' | 'too-old' | 'missing' | 'failed';

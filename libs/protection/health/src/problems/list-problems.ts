@@ -8,7 +8,12 @@
  * - The function is pure. Without the previous list, it derives what the evidence alone shows.
  */
 import { isDeletionConfirmedAsKeyLoss } from '@etcd-kloset/retention';
-import { findClusterProblems, isAcknowledged, MASS_DELETION_OPEN_MS } from './cluster-findings.ts';
+import {
+  findClusterProblems,
+  isAcknowledged,
+  isCoveredBySuspension,
+  MASS_DELETION_OPEN_MS,
+} from './cluster-findings.ts';
 import { type ClusterEvidence, type Evidence } from './evidence.ts';
 import { findServiceProblems, findStoreProblems } from './installation-findings.ts';
 import { type Candidate, linkProblemsToCauses } from './link-causes.ts';
@@ -188,13 +193,22 @@ function isAboutCluster({ id, store = '', code }: Problem): boolean {
 /** A cluster without an RPO has this long for its first backup. */
 const FIRST_BACKUP_MS = 3_600_000;
 
-/** Why a finding is not yet a problem for a cluster that was just added. */
+/** Why a finding is not yet a problem for a cluster that was just added or resumed. */
 function findGracePeriodReason({ code }: Finding, cluster: ClusterEvidence, now: Date): string | undefined {
   const { policy, backups, lastFailure, follower } = cluster;
   const isWithinGracePeriod = (since: string | undefined, ms: number): boolean =>
     since !== undefined && +now - Date.parse(since) <= ms;
-  if (code === 'change-log.lagging' && isWithinGracePeriod(follower?.enabledAt, follower!.maxLagMs))
+  if (
+    code === 'change-log.lagging' &&
+    [follower?.enabledAt, policy.resumedAt].some((since) => isWithinGracePeriod(since, follower!.maxLagMs))
+  )
     return 'Continuous backup is starting, and has not reported its position yet.';
+  if (
+    (code === 'backup.due' || code === 'backup.too-old') &&
+    backups!.restorable!.time < (policy.resumedAt ?? '') &&
+    isWithinGracePeriod(policy.resumedAt, policy.rpoMs ?? FIRST_BACKUP_MS)
+  )
+    return 'The cluster was just resumed, and has no new backup yet.';
   const hasSnapshotSinceRegistration = (backups?.latest?.id ?? '') > (policy.inheritedSnapshot ?? '');
   const awaitsFirstBackup =
     (code === 'backup.missing' || code === 'backup.predates-cluster') &&
@@ -219,6 +233,12 @@ function explainUnknownHealth(
     : undefined;
 }
 
+const FAILURES_TO_REACH_ETCD: readonly ProblemCode[] = [
+  'backup.failed',
+  'backup.blocked',
+  'etcd.unavailable',
+];
+
 /** Whether the evidence is insufficient to tell if a previously open problem is resolved. */
 function lacksEvidenceToClose(
   problem: Problem,
@@ -232,6 +252,7 @@ function lacksEvidenceToClose(
   const cluster = clustersByName.get(problem.clusters[0]!);
   if (cluster === undefined) return store?.hasUnknownClusters === true;
   if (cluster.isRetired === true) return false;
+  if (FAILURES_TO_REACH_ETCD.includes(code) && isCoveredBySuspension(cluster.policy, since)) return false;
   if (cluster.backups === undefined || cluster.undecided?.includes(code) === true) return true;
   // Only a snapshot shows the state of etcd's data, so the deletion of all snapshots ends none of its problems.
   if (code.startsWith('etcd.') && !FINDINGS_OF_HOSTS.includes(code) && cluster.backups.latest === undefined)

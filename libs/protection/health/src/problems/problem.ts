@@ -67,7 +67,7 @@ export interface UnconfirmedCluster {
   readonly cluster: string;
   readonly status: 'unknown' | 'starting';
   readonly reason: string;
-  /** The problems that are not open yet, only because the cluster was just added. */
+  /** The problems that are not open yet, only because the cluster was just added or resumed. */
   readonly postponed?: readonly ProblemCode[] | undefined;
 }
 

@@ -28,6 +28,22 @@ export function backsItselfUp({ endpoints }: Pick<ClusterDefinition, 'endpoints'
   return endpoints.length === 0;
 }
 
+/** Returns the cluster's schedule, unless that is paused or the cluster is suspended. */
+export function getActiveSchedule({
+  schedule,
+  suspended,
+}: Pick<ClusterDefinition, 'schedule' | 'suspended'>): ClusterSchedule | undefined {
+  return suspended === true || schedule?.paused === true ? undefined : schedule;
+}
+
+/** Returns the interval of continuous backup, unless the cluster is suspended. */
+export function getActiveFollowSeconds({
+  followSeconds,
+  suspended,
+}: Pick<ClusterDefinition, 'followSeconds' | 'suspended'>): number | undefined {
+  return suspended === true ? undefined : followSeconds;
+}
+
 const CONNECTION_SETTINGS = [
   'tls',
   'auth',
@@ -41,6 +57,7 @@ const CONNECTION_SETTINGS = [
   'attach',
   'attachments',
   'hostFiles',
+  'suspended',
 ];
 
 /** The validation message for a definition that lacks `endpoints`, although it asks the services to connect. */

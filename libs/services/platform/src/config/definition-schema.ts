@@ -140,6 +140,10 @@ export const clusterDefinitionSchema = z.strictObject({
   attach: z.array(fileName).max(50).optional().meta({
     description: 'Files in `secrets.folder` to attach, encrypted, to each snapshot under their file names.',
   }),
+  suspended: z.boolean().optional().meta({
+    description:
+      'Set this while etcd is intentionally stopped. It stops the schedule, continuous backup and connection tests, and the RPO does not apply.',
+  }),
 });
 
 export type ClusterDefinitionInput = z.input<typeof clusterDefinitionSchema>;

@@ -33,12 +33,14 @@ const intervals = new Map<string, number>();
 
 /**
  * The RPO that applies to a cluster. If none is set, an active schedule implies one: two of its longest intervals plus its jitter.
- * One failed backup is then tolerated, and backups cannot stop without an alert.
+ * One failed backup is then tolerated, and backups cannot stop without an alert. A suspended cluster has no RPO.
  */
 export function getEffectiveRpoSeconds({
   schedule,
   objectiveSeconds,
-}: Pick<ClusterDefinition, 'schedule' | 'objectiveSeconds'>): number | undefined {
+  suspended,
+}: Pick<ClusterDefinition, 'schedule' | 'objectiveSeconds' | 'suspended'>): number | undefined {
+  if (suspended === true) return undefined;
   if (objectiveSeconds !== undefined || schedule === undefined || schedule.paused) return objectiveSeconds;
   const intervalCacheKey = `${schedule.timeZone} ${schedule.cron}`;
   if (intervals.size >= MAX_CACHED) intervals.clear();

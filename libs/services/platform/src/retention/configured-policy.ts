@@ -36,7 +36,7 @@ function buildConfiguredPolicy(
   definition: ClusterDefinition | undefined,
 ): ProtectionPolicy {
   const { maintenance, massDeletion } = config.stores[store]!;
-  const { schedule, followSeconds } = definition ?? {};
+  const { schedule, followSeconds, suspended } = definition ?? {};
   const rpoSeconds = definition && getEffectiveRpoSeconds(definition);
   return {
     ...DEFAULT_POLICY,
@@ -44,6 +44,7 @@ function buildConfiguredPolicy(
     rpoMs: rpoSeconds && rpoSeconds * 1000,
     snapshotIntervalMs: schedule && computeShortestIntervalMs(schedule),
     schedule: schedule && { cron: schedule.cron, timeZone: schedule.timeZone, paused: schedule.paused },
+    suspended,
     followIntervalMs: followSeconds && followSeconds * 1000,
     retention: selectRetentionRules(config, store, definition),
     ...toPolicyDurations(maintenance),

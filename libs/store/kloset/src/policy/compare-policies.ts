@@ -74,7 +74,11 @@ const SETTINGS: { readonly [Name in SettingName]: Setting<ProtectionPolicy[Name]
       value ? `${value.cron} (${value.timeZone}${value.paused ? ', paused' : ''})` : 'none',
     strengthen: keepSigned,
   },
-
+  suspended: {
+    label: 'suspension',
+    format: (value) => (value === true ? 'suspended' : 'none'),
+    strengthen: (signed, requested) => signed && requested,
+  },
   retention: {
     label: 'retention',
     format: (rules) => (rules ? formatRulesInWords(rules) : 'keep everything'),

@@ -42,6 +42,8 @@ export const protectionPolicySchema = z.object({
   managedBy: z.enum(['setup', 'services', 'cli']),
   ...durationSchemas,
   schedule: z.object({ cron: z.string(), timeZone: z.string(), paused: z.boolean() }).optional(),
+  /** The services have stopped the cluster's backups on purpose. It counts only in a policy without an RPO. */
+  suspended: z.boolean().optional(),
   /** Without rules, every snapshot is kept. */
   retention: retentionSchema.optional(),
   lock: z.object({ mode: z.enum(LOCK_SETTING.modes), days: z.number().positive() }).optional(),
