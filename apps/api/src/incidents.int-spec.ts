@@ -156,7 +156,7 @@ await describeWith(tools, 'the incident routes', ([program]) => {
         { object: 'configmaps shop/recreated', change: 'replaced', fields: [] },
       ]) as unknown,
       command: expect.stringMatching(
-        `^etcd-kloset revert \\d+\\.\\.${newest} --scope namespace/shop --store STORE --cluster prod$`,
+        `^etcd-kloset revert \\d+\\.\\.${newest} --scope namespace/shop --store STORE --cluster prod --key-file identity.txt$`,
       ) as string,
     });
     const visible = (await list('shop-reader')).flatMap(({ changes }) => changes.map(({ object }) => object));

@@ -140,6 +140,7 @@ export class SessionController {
       key: toCallerView(principal),
       endsAt: endsAt === undefined ? undefined : new Date(endsAt).toISOString(),
       owner: this.boot.stores.names.filter((store) => this.boot.stores.hasKeyFor(store, 'decrypt')),
+      signsOrders: this.boot.definitionKeys.signing === undefined ? undefined : true,
     };
   }
 }

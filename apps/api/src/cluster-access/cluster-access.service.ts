@@ -57,6 +57,10 @@ export class ClusterAccessService {
     return this.#knownClusters;
   }
 
+  /** The store that a cluster was last known to be backed up to. */
+  readonly findOwnStore = (cluster: string): string | undefined =>
+    this.#knownClusters.find(({ name }) => name === cluster)?.store;
+
   /** The retired clusters as of the last call of `listAll`, sorted by name. */
   listRetired(): readonly RegisteredCluster[] {
     return this.#retiredClusters;

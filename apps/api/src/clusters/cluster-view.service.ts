@@ -18,11 +18,16 @@ import { listNextRuns } from '../schedules/due-times.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
+import { findPublicAccess } from '../problems/command-access.ts';
 import { describeDefinition } from './definition-view.ts';
 import { summarizeRecentHours } from './hourly-backup-summary.ts';
 import { ProblemsService } from '../problems/problems.service.ts';
 import {
   assessHealth,
+  type CommandAccess,
+  completeCommands,
+  formatRollbackCommand,
+  toTeamProblems,
   type ClusterEvidence,
   type ClusterReading,
   toSnapshotEvidence,
@@ -59,10 +64,15 @@ export class ClusterViewService {
     now = new Date(),
   ): Promise<ClusterView[]> {
     const assessment = await this.problems.assessOpenProblems(clusters, now);
+    const { problems } = assessment.problemList;
+    const problemList = {
+      ...assessment.problemList,
+      problems: principal.clusters === undefined ? problems : toTeamProblems(problems),
+    };
     return Promise.all(
       clusters.map(async (cluster, index) => ({
         ...describeDefinition(cluster, principal),
-        status: await this.#readStatus(cluster, assessment.clusters[index]!, assessment.problemList, now),
+        status: await this.#readStatus(cluster, assessment.clusters[index]!, problemList, now),
       })),
     );
   }
@@ -86,8 +96,12 @@ export class ClusterViewService {
     const { rpoMs } = evidence.policy;
     const [nextRun] = listNextRuns(cluster, now, 1);
     const lastFailure = await this.#readFailureSinceLastSnapshot(cluster, newest);
+    const findAccess = (store: string | undefined): CommandAccess =>
+      findPublicAccess(this.boot, store, cluster.store);
     return {
-      health: toHealthDocument(assessHealth(problemList, evidence), ({ remedy }) => remedy),
+      health: toHealthDocument(assessHealth(problemList, evidence), (problem) =>
+        completeCommands(problem.remedy, problem, findAccess(problem.store)),
+      ),
       rpoSeconds: rpoMs && Math.ceil(rpoMs / 1000),
       policy: policy && describePolicy(policy).map(([setting, value]) => ({ setting, value })),
       verifiedUpTo,
@@ -116,7 +130,14 @@ export class ClusterViewService {
       failed: lastFailure,
       massDeletion:
         lastLoggedDeletion && +now - Date.parse(lastLoggedDeletion.until) <= MASS_DELETION_SHOWN_MS
-          ? lastLoggedDeletion
+          ? {
+              ...lastLoggedDeletion,
+              command: formatRollbackCommand(
+                findAccess(cluster.store),
+                cluster.name,
+                lastLoggedDeletion.revisionBefore,
+              ),
+            }
           : undefined,
       recentHours:
         storeState?.scannedAt &&

@@ -1,4 +1,5 @@
 import { isKlosetError } from '@etcd-kloset/errors';
+import { toServiceAdvice } from '@etcd-kloset/jobs/internal';
 import { probeForBackup, probeProofAndWatch } from '@etcd-kloset/backup';
 import { type EtcdConnection } from '@etcd-kloset/etcd';
 import { type ClusterDefinition } from '@etcd-kloset/platform';
@@ -87,7 +88,7 @@ async function findWarning(
         message: `The member ${name || id} cannot take part in verifying backups: ${failure.message}`,
         advice:
           error === undefined
-            ? failure.advice
+            ? failure.advice && toServiceAdvice(failure.advice)
             : 'Check that the member is running, and add an address that reaches it to the endpoints.',
       },
     ];

@@ -23,6 +23,7 @@ import { BOOT, type Boot } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { CopiesService } from '../copies/copies.service.ts';
 import { createIsReplicaCheck } from '../copies/copy-state.ts';
+import { findPublicAccess } from '../problems/command-access.ts';
 import { Queues } from '../queues/queues.ts';
 import { ReadingsService } from '../store-index/readings.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
@@ -159,7 +160,12 @@ export class DerivedEventsService {
     const isNew = (id: string): boolean => previous?.ids.has(id) !== true;
     const ids = new Set<string>();
     const deletions = isHome
-      ? describeMassDeletions(place, reading, this.boot.stores.config(store).massDeletion)
+      ? describeMassDeletions(
+          place,
+          reading,
+          this.boot.stores.config(store).massDeletion,
+          findPublicAccess(this.boot, store, store),
+        )
       : [];
     for (const event of deletions) await this.#emit(event);
     // `lastRuns` is a published copy, which nothing in the services reads.

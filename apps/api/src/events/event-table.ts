@@ -5,6 +5,8 @@
 import {
   type ClusterEvidence,
   type ClusterReading,
+  type CommandAccess,
+  formatRollbackCommand,
   type KeptSnapshot,
   type Problem,
   type ProblemCode,
@@ -225,6 +227,7 @@ export function describeMassDeletions(
   place: Place,
   { stored }: ClusterReading,
   defaults: MassDeletionPolicy,
+  access: CommandAccess,
 ): (DerivedEvent & { type: 'cluster.mass-deletion' })[] {
   return (stored.operations?.massDeletions ?? []).map(({ since, until = since, ...deletion }) => {
     const times = { since: new Date(since), until: new Date(until) };
@@ -233,7 +236,8 @@ export function describeMassDeletions(
       { ...deletion, ...times } as Parameters<typeof toMassDeletionReport>[1],
       stored.policy?.massDeletion ?? defaults,
     );
-    return { type: 'cluster.mass-deletion', data: { ...report, ...place } };
+    const command = formatRollbackCommand(access, place.cluster, deletion.revisionBefore);
+    return { type: 'cluster.mass-deletion', data: { ...report, ...place, command } };
   });
 }
 

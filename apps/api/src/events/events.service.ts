@@ -70,9 +70,8 @@ export class EventsService {
       });
       const narrow = (item: FeedItem): FeedItem => {
         if (!('streamed' in item)) return item;
-        const event = tailorEvent(item.streamed.event, this.clusterAccess, (name) =>
-          this.clusterAccess.maySee(caller, name),
-        );
+        const maySee = (name: string): boolean => this.clusterAccess.maySee(caller, name);
+        const event = tailorEvent(item.streamed.event, this.clusterAccess, caller.clusters && maySee);
         return { ...item, streamed: { ...item.streamed, event } };
       };
       await sendEvents(response, feed, (item) => this.fileNames.redactUnlessAdmin(caller, narrow(item)));

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { STATUS_CODES } from 'node:http';
 import { isKlosetError, KlosetError } from '@etcd-kloset/errors';
-import { toRedisError } from '@etcd-kloset/jobs/internal';
+import { toRedisError, toServiceAdvice } from '@etcd-kloset/jobs/internal';
 import { type Boot, PlatformError, WIDER_KEY_NEEDED, BOOT, type FileNames } from '@etcd-kloset/platform';
 import { type ArgumentsHost, Catch, type ExceptionFilter, NotFoundException, Inject } from '@nestjs/common';
 import { type Request, type Response } from 'express';
@@ -116,7 +116,7 @@ export function toProblem(thrown: unknown, requestId: string): ProblemAnswer {
       status,
       detail: error.message,
       code: error.code,
-      ...(error.advice === undefined ? {} : { advice: error.advice }),
+      ...(error.advice === undefined ? {} : { advice: toServiceAdvice(error.advice) }),
       instance: `urn:uuid:${requestId}`,
       ...listValidationErrors(error),
     },

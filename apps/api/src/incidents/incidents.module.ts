@@ -1,4 +1,5 @@
 import { Module } from '@nestjs/common';
+import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
 import { InspectionModule } from '../inspection/inspection.module.ts';
 import { SnapshotsModule } from '../snapshots/snapshots.module.ts';
 import { IncidentsController } from './incidents.controller.ts';
@@ -6,7 +7,7 @@ import { IncidentsService } from './incidents.service.ts';
 
 /** The timeline of a cluster, its recently deleted objects, and single restore points. */
 @Module({
-  imports: [SnapshotsModule, InspectionModule],
+  imports: [ClusterAccessModule, SnapshotsModule, InspectionModule],
   controllers: [IncidentsController],
   providers: [IncidentsService],
 })

@@ -4,19 +4,21 @@ import {
   summarizeTimeline,
   type TargetTime,
 } from '@etcd-kloset/catalog';
+import { buildAccessOptions, type CommandAccess, formatRollbackCommand } from '@etcd-kloset/health';
 import { toTextOrBase64Field } from '@etcd-kloset/inspect';
 import { parseObjectKey } from '@etcd-kloset/kubernetes';
-import { BOOT, type Boot, hasRole, type Principal } from '@etcd-kloset/platform';
+import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
 import { previewRestorePoint } from '@etcd-kloset/restore-plan';
 import { listBursts, resolvePeriod, withHistory } from '@etcd-kloset/revert';
 import { DAY_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { LATEST } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/incidents.ts';
 import { tooManyReadsError } from '../http/concurrency-limits.ts';
 import { SnapshotReaderService } from '../inspection/snapshot-reader.service.ts';
-import { toShareableStoreAddress } from '../problems/notified-address.ts';
+import { prepareCommandAccess } from '../problems/command-access.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
@@ -28,6 +30,7 @@ const MAX_DELETED = 10_000;
 @Injectable()
 export class IncidentsService {
   @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(SnapshotFinderService) private readonly finder!: SnapshotFinderService;
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
   @Inject(SnapshotReaderService) private readonly reader!: SnapshotReaderService;
@@ -49,15 +52,17 @@ export class IncidentsService {
       now,
       massDeletionPolicy,
     );
+    const access = await this.#findAccess(caller, cluster, store);
     return {
       cluster,
       store,
       since: startTime.toISOString(),
       until: now.toISOString(),
       ...activitySummary,
-      massDeletions: massDeletions.map((deletion) =>
-        toMassDeletionReport(cluster, deletion, massDeletionPolicy),
-      ),
+      massDeletions: massDeletions.map((deletion) => ({
+        ...toMassDeletionReport(cluster, deletion, massDeletionPolicy),
+        command: formatRollbackCommand(access, cluster, deletion.revisionBefore),
+      })),
     };
   }
 
@@ -91,10 +96,7 @@ export class IncidentsService {
     const catalog = await this.restorePoints.readCatalog({ cluster, store });
     const period = resolvePeriod(catalog, { since: resolveNowKeyword(query.since) });
     const selection = { namespaces: query.namespace === undefined ? [] : [query.namespace] };
-    // As with the commands of problems, only operators see the address of a store.
-    const address = hasRole(caller, 'operator')
-      ? await toShareableStoreAddress(this.boot.stores.config(store).url)
-      : 'STORE';
+    const commandOptions = buildAccessOptions(await this.#findAccess(caller, cluster, store), cluster);
     const { bursts, total } = await withHistory(
       period,
       (snapshot, revision, work) =>
@@ -105,7 +107,7 @@ export class IncidentsService {
         ),
       async (history) => {
         const { releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
-        return listBursts(history, { store: address, cluster }, selection).finally(releaseSlot);
+        return listBursts(history, commandOptions, selection).finally(releaseSlot);
       },
     );
     return {
@@ -115,6 +117,11 @@ export class IncidentsService {
       items: bursts,
       total,
     };
+  }
+
+  async #findAccess(caller: Principal, cluster: string, store: string): Promise<CommandAccess> {
+    const place = { store, clusters: [cluster] };
+    return (await prepareCommandAccess(this.boot, [place], this.clusterAccess.findOwnStore, caller))(place);
   }
 
   async searchDeletedKeys(

@@ -15,6 +15,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { tooManyReadsError } from '../http/concurrency-limits.ts';
+import { findServingApi } from '../problems/command-access.ts';
 import { describeStoreForCaller } from '../recovery/recovery.service.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { requireThawed } from '../snapshots/snapshot-finder.service.ts';
@@ -184,11 +185,13 @@ export class ManifestsService {
           );
           if (plainEntries.length > 0) {
             const openedStore = await this.boot.stores.open(foundSnapshot.store, 'read');
+            const definition = await this.clusterAccess.find(foundSnapshot.cluster);
+            const api = findServingApi(this.boot, foundSnapshot.store, definition?.store);
             const commands = await buildWriteBackCommands(view, plainEntries, {
               snapshot: foundSnapshot.id,
               cluster: foundSnapshot.cluster,
-              store: (await describeStoreForCaller(openedStore, caller)).description,
-              endpoints: (await this.clusterAccess.find(foundSnapshot.cluster))?.endpoints ?? [],
+              store: (await describeStoreForCaller(openedStore, caller, api)).description,
+              endpoints: definition?.endpoints ?? [],
               areDeleted: readsDeletedKeys,
             });
             writeBackCommands.push(...commands);

@@ -1,4 +1,5 @@
 import { describeError, type KlosetError } from '@etcd-kloset/errors';
+import { toServiceAdvice } from '@etcd-kloset/jobs/internal';
 import { type ProbeView } from '../contract/routes/clusters.ts';
 
 export type Diagnosis = NonNullable<ProbeView['diagnosis']>;
@@ -39,7 +40,13 @@ export function diagnoseError(error: KlosetError): Diagnosis {
   const diagnosisOverrides = CORRECTIONS[String(context['reason'])] ?? CORRECTIONS[code];
   // An etcd error about several endpoints has one line for each.
   const message = code.startsWith('etcd.') ? error.message.replaceAll(/\s*\n\s*/g, ' ') : getFirstLine(error);
-  return { severity: 'error', code, message, advice, ...diagnosisOverrides };
+  return {
+    severity: 'error',
+    code,
+    message,
+    advice: advice && toServiceAdvice(advice),
+    ...diagnosisOverrides,
+  };
 }
 
 function getFirstLine(error: KlosetError): string {

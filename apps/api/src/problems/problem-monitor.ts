@@ -10,9 +10,9 @@ import {
   type Rounds,
 } from '@etcd-kloset/platform';
 import { unlessAborted } from '@etcd-kloset/timing';
+import { prepareCommandAccess } from './command-access.ts';
 import { DeliveryLog } from './delivery-log.ts';
 import { tryImportLegacyAlerts } from './legacy-incidents.ts';
-import { getRecoveryStoreAddresses } from './notified-address.ts';
 import { computeOutageGraceMs, NotifierElection, type RedisEvidence } from './notifier-election.ts';
 import { reportEventsLostWithRedis } from './reported-problems.ts';
 import { SharedState } from './shared-state.ts';
@@ -84,7 +84,7 @@ export class ProblemMonitor {
   }
 
   async #assessProblemsAndNotify(source: MonitorSource, signal: AbortSignal): Promise<void> {
-    const { config, stores, fastRedis } = this.#boot;
+    const { config, fastRedis } = this.#boot;
     const redisEvidence = await unlessAborted(this.#election.probeRedisAndElect(signal), signal);
     const isRedisUsable = redisEvidence.redisError === undefined;
     if (redisEvidence.wasRedisEmptied === true)
@@ -97,13 +97,17 @@ export class ProblemMonitor {
       ),
       signal,
     );
-    const storeAddresses = await getRecoveryStoreAddresses(stores, problemListAndLabels.problemList.problems);
+    const findAccess = await prepareCommandAccess(
+      this.#boot,
+      problemListAndLabels.problemList.problems,
+      (name) => source.findStore?.(name),
+    );
     const notificationRound: Round = {
       labels: problemListAndLabels.labels,
       problemList: createSecretPathRedactor(config).redact(problemListAndLabels.problemList),
       channels: listChannelSettings(config),
       isFleet: true,
-      findStoreAddress: (store) => storeAddresses.get(store),
+      findAccess,
     };
     if (
       !this.#election.isLeader ||

@@ -1,14 +1,16 @@
 import {
-  formatDeletionCommands,
+  type CommandAccess,
+  concernsPlatformTeam,
+  formatAdvice,
   formatProblemTitle,
-  formatRecoveryCommand,
   type Problem,
   PROBLEM_KINDS,
   filterProblemsByCluster,
   SEVERITIES,
+  toTeamProblems,
 } from '@etcd-kloset/health';
 import { type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { BOOT, type Boot, hasRole, type Principal } from '@etcd-kloset/platform';
+import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
 import { Controller, Inject } from '@nestjs/common';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type InputOf } from '../contract/route.ts';
@@ -26,8 +28,8 @@ import {
 import { compareByKey, type Page, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
+import { prepareCommandAccess } from './command-access.ts';
 import { ConfirmationsService } from './confirmations.service.ts';
-import { getRecoveryStoreAddresses } from './notified-address.ts';
 import { ProblemsService } from './problems.service.ts';
 import { saveReport } from './reported-problems.ts';
 
@@ -53,21 +55,34 @@ export class ProblemsController {
     await this.indexRefresh.readReportedChanges({ cluster: query.cluster });
     const { problemList } = await this.problems.assessOpenProblems(clusters);
     const selectedClusterNames = new Set(clusters.map(({ name }) => name));
-    const isFilteredByCluster = caller.clusters !== undefined || query.cluster !== undefined;
-    const problems = isFilteredByCluster
-      ? filterProblemsByCluster(problemList, (name) => selectedClusterNames.has(name), false)
-      : problemList.problems;
+    const isTeam = caller.clusters !== undefined;
+    const selected =
+      isTeam || query.cluster !== undefined
+        ? filterProblemsByCluster(problemList, (name) => selectedClusterNames.has(name), false)
+        : problemList.problems;
+    const problems = isTeam ? toTeamProblems(selected) : selected;
+    const platformIds = new Set<string | undefined>(
+      problems.flatMap(({ id, code }) => (isTeam && concernsPlatformTeam(code) ? id : [])),
+    );
     // Within a severity, root causes sort first, so that an outage is not on a later page than its hundreds of consequences.
     const sortKey = ({ severity, causedBy, id }: Problem): string =>
-      `${SEVERITIES.indexOf(severity)} ${Number(causedBy !== undefined)} ${id}`.slice(0, 600);
+      `${Number(platformIds.has(id) || platformIds.has(causedBy))}${SEVERITIES.indexOf(severity)} ${Number(causedBy !== undefined)} ${id}`.slice(
+        0,
+        600,
+      );
     const page = paginate(problems.toSorted(compareByKey(sortKey)), sortKey, query);
-    const storeAddresses = await getRecoveryStoreAddresses(
-      this.boot.stores,
-      hasRole(caller, 'operator') ? page.items : [],
+    const findAccess = await prepareCommandAccess(
+      this.boot,
+      page.items,
+      (name) => clusters.find((each) => each.name === name)?.store,
+      caller,
     );
     return okResponse({
       ...page,
-      items: page.items.map((problem) => describeProblem(problem, storeAddresses.get(problem.store ?? ''))),
+      items: page.items.map((problem) => ({
+        ...describeProblem(problem, findAccess(problem)),
+        isForPlatformTeam: platformIds.has(problem.id) || undefined,
+      })),
     });
   }
 
@@ -115,23 +130,10 @@ export class ProblemsController {
   }
 }
 
-function describeProblem(problem: Problem, storeAddress: string | undefined): routes.OpenProblemView {
-  const {
-    id,
-    code,
-    severity,
-    store,
-    clusters,
-    since,
-    cause,
-    remedy,
-    action,
-    restorePoint,
-    causedBy,
-    endedAt,
-  } = problem;
+function describeProblem(problem: Problem, access: CommandAccess): routes.OpenProblemView {
+  const { id, code, severity, store, clusters, since, cause, action, restorePoint, causedBy, endedAt } =
+    problem;
   const { isOutage } = PROBLEM_KINDS[code];
-  const recoveryCommand = formatRecoveryCommand(problem, storeAddress);
   return {
     id,
     code,
@@ -142,12 +144,10 @@ function describeProblem(problem: Problem, storeAddress: string | undefined): ro
     clusters: [...clusters],
     since,
     cause,
-    remedy,
+    ...formatAdvice(problem, access),
     action,
     incident: problem.incident,
     restorePoint,
-    instructions: formatDeletionCommands(problem, storeAddress),
-    command: recoveryCommand,
     causedBy,
     endedAt,
   };

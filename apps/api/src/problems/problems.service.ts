@@ -106,7 +106,7 @@ export class ProblemsService extends BackgroundService {
         isStandby
           ? this.#probeWithoutAssessingClusters(previous)
           : this.#probeAndAssessAllClusters(redis, previous),
-      findStore: (cluster) => this.clusterAccess.listLastKnown().find(({ name }) => name === cluster)?.store,
+      findStore: this.clusterAccess.findOwnStore,
       afterRound: async (list) => {
         await this.derivedEvents.emitProblemChanges({
           list,

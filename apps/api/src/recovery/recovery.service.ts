@@ -11,6 +11,7 @@ import {
 } from '@etcd-kloset/restore';
 import { planRevisionBump, previewRestoreNotices } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
+import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { LATEST, decodeQueryBytes } from '../contract/common.ts';
 import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/recovery.ts';
@@ -20,6 +21,7 @@ import {
   type RecoveryStoreView,
   recoverySchema,
 } from '../contract/routes/recovery.ts';
+import { findServingApi } from '../problems/command-access.ts';
 import { downloadFileName } from '../snapshots/download.service.ts';
 import { rejectRevisionWithTime, RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
@@ -31,6 +33,7 @@ type InspectionQuery = InputOf<typeof routes.readLookCommands>['query'];
 @Injectable()
 export class RecoveryService {
   @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
   @Inject(SnapshotFinderService) private readonly finder!: SnapshotFinderService;
 
@@ -51,6 +54,7 @@ export class RecoveryService {
     const { description: storeDescription, view: storeView } = await describeStoreForCaller(
       openedStore,
       caller,
+      findServingApi(this.boot, restorePoint.store, this.clusterAccess.findOwnStore(cluster)),
     );
     const detectedDistribution = detectDistribution(baseSnapshotSummary);
     const { distribution = detectedDistribution.distribution, host } = query;
@@ -93,7 +97,7 @@ export class RecoveryService {
         hosts: hosts.map(({ name }) => name).sort(),
         distribution,
       }),
-      remarks: [...listStorePlaceholderHints(storeView), ...notes],
+      remarks: [...listAccessHints(storeView, caller), ...notes],
     };
     return recoverySchema.parse(recoveryView);
   }
@@ -134,6 +138,7 @@ export class RecoveryService {
     const { description: storeDescription, view: storeView } = await describeStoreForCaller(
       await this.boot.stores.open(foundSnapshot.store, 'read'),
       caller,
+      findServingApi(this.boot, foundSnapshot.store, this.clusterAccess.findOwnStore(foundSnapshot.cluster)),
     );
     const {
       base64,
@@ -198,23 +203,44 @@ export class RecoveryService {
 /**
  * Describes a store for the generated commands and for the response. Only operators and administrators see
  * its address.
+ *
+ * @param api the result of `findServingApi`
  */
 export async function describeStoreForCaller(
   { config, store }: OpenedStore,
   caller: Principal,
+  api: string | undefined,
 ): Promise<{ readonly description: StoreDescription; readonly view: RecoveryStoreView }> {
   const { name, kind } = config;
   const storeDescription = await describeStore(store);
   const { id, hasIdentity, address, ownerKeys = [] } = storeDescription;
   if (!hasRole(caller, 'operator'))
-    return { description: { id, kind, hasIdentity, address: undefined }, view: { name, kind } };
+    return { description: { id, kind, hasIdentity, address: undefined, api }, view: { name, kind, api } };
   return {
-    description: storeDescription,
-    view: { name, kind, address, keys: [...ownerKeys], ...(kind === 'local' && { machine: hostname() }) },
+    description: { ...storeDescription, api },
+    view: {
+      name,
+      kind,
+      api,
+      address,
+      keys: [...ownerKeys],
+      ...(kind === 'local' && { machine: hostname() }),
+    },
   };
 }
 
-function listStorePlaceholderHints({ address, machine: apiHostname }: RecoveryStoreView): string[] {
+function listAccessHints(
+  { api, address, machine: apiHostname }: RecoveryStoreView,
+  caller: Principal,
+): string[] {
+  if (api !== undefined)
+    return [
+      'The commands need an API key with the operator role, in `ETCD_KLOSET_API_KEY` or `--api-key-file`.',
+    ];
+  if (caller.clusters !== undefined)
+    return [
+      "The platform team runs the `etcd-kloset` commands, with the store's credentials and the owner key.",
+    ];
   if (address === undefined)
     return ['Replace STORE with the address of the store. It is shown to API keys with the operator role.'];
   if (apiHostname === undefined) return [];

@@ -64,7 +64,7 @@ export function applyClusterSelector(
   clusterAccess: ClusterAccessService,
 ): CloudEvent | undefined {
   const selects = createClusterSelector(webhook);
-  if (selects === undefined) return tailorEvent(event, clusterAccess, () => true);
+  if (selects === undefined) return tailorEvent(event, clusterAccess, undefined);
   const isCovered = (cluster: string): boolean => {
     const labels = clusterAccess.getLabels(cluster) ?? (webhook.clusters === undefined ? {} : undefined);
     return labels !== undefined && selects(labels, cluster);

@@ -1,9 +1,8 @@
 import {
   type ClusterState,
   completeCommands,
-  formatDeletionCommands,
+  formatAdvice,
   formatRecoveryInstructions,
-  formatRecoveryCommand,
   isOngoingCriticalProblem,
   listProblemsOfUnavailableStore,
   type Problem,
@@ -141,7 +140,7 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
   );
   if (isForTerminal) {
     const isHealthy = printStatusAndCheckHealthy({ clusters, problemList });
-    const advise = (problem: Problem): string => unknownClusterAdvice ?? formatAdviceForTerminal(problem);
+    const advise = (problem: Problem): string => unknownClusterAdvice ?? formatRemedyForTerminal(problem);
     if (problemList.problems.length > 0)
       report.explain(`\n${formatProblemsForTerminal(problemList.problems, advise)}`);
     return isHealthy ? 0 : 1;
@@ -151,7 +150,7 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     // distract from fixing the root cause.
     if (problem.causedBy !== undefined && !isOngoingCriticalProblem(problem)) continue;
     const clusterNameLabel = problem.clusters.length === 1 ? `${problem.clusters[0]!}: ` : '';
-    report.warn(`${clusterNameLabel}${problem.cause} ${unknownClusterAdvice ?? formatAdvice(problem)}`);
+    report.warn(`${clusterNameLabel}${problem.cause} ${unknownClusterAdvice ?? formatRemedy(problem)}`);
   }
   return printStatusAndCheckHealthy({ clusters, problemList }) ? 0 : 1;
 };
@@ -211,32 +210,33 @@ function formatActionHint({
   return action && hints[action];
 }
 
-function formatAdvice(problem: Problem): string {
-  const recoveryCommand = formatRecoveryCommand(problem, problem.store);
+function formatRemedy(problem: Problem): string {
+  const access = { store: problem.store };
+  const advice = formatAdvice(problem, access);
   // The remedy of an overdue drill already names the commands.
   const hint = problem.code === 'drill.overdue' ? undefined : formatActionHint(problem);
-  const deletionCommands = formatDeletionCommands(problem, problem.store);
   return [
-    completeCommands(problem.remedy, problem, problem.store),
-    deletionCommands ?? (hint && completeCommands(hint, problem, problem.store)),
-    recoveryCommand && formatRecoveryInstructions(recoveryCommand),
+    advice.remedy,
+    advice.instructions ?? (hint && completeCommands(hint, problem, access)),
+    formatRecoveryInstructions(advice),
   ]
     .filter((sentence) => sentence !== undefined)
-    .join(deletionCommands === undefined ? ' ' : '\n');
+    .join(advice.instructions === undefined ? ' ' : '\n');
 }
 
 /** The restore comes before the hint, which is for the rarer case that the loss was intended. */
-function formatAdviceForTerminal(problem: Problem): string {
-  const recoveryCommand = formatRecoveryCommand(problem, problem.store);
-  if (recoveryCommand === undefined) return formatAdvice(problem);
-  const deletionCommands = formatDeletionCommands(problem, problem.store);
-  if (deletionCommands !== undefined) return `${problem.remedy}\n${deletionCommands}`;
+function formatRemedyForTerminal(problem: Problem): string {
+  const advice = formatAdvice(problem, { store: problem.store });
+  if (advice.command === undefined) return formatRemedy(problem);
+  if (problem.deleted !== undefined) return `${problem.remedy}\n${advice.instructions!}`;
   const hint = formatActionHint(problem);
   return [
     problem.remedy,
-    formatRecoveryInstructions(recoveryCommand),
-    ...(hint ? [`Was the loss intended? ${hint}`] : []),
-  ].join('\n');
+    formatRecoveryInstructions(advice),
+    advice.instructions ?? (hint && `Was the loss intended? ${hint}`),
+  ]
+    .filter((line) => line !== undefined)
+    .join('\n');
 }
 
 function toProblemDocument(problem: Problem) {
@@ -248,7 +248,7 @@ function toProblemDocument(problem: Problem) {
     clusters,
     since,
     cause,
-    remedy: formatAdvice(problem),
+    remedy: formatRemedy(problem),
     causedBy: causedBy ?? null,
   };
 }
@@ -275,7 +275,7 @@ function toClusterDocument(
 ) {
   return {
     cluster,
-    health: toHealthDocument(health, formatAdvice),
+    health: toHealthDocument(health, formatRemedy),
     state,
     late: health.warnings.some(({ code }) => code === 'backup.due'),
     ageSeconds: ageMs === undefined ? null : Math.round(ageMs / 1000),

@@ -20,7 +20,7 @@ interface InspectTarget extends RestorePointChoice {
 }
 
 export type InspectCommands = Partial<
-  Record<'levels' | 'value' | 'manifest' | 'versions' | 'history' | 'export' | 'diff', string>
+  Record<'levels' | 'value' | 'manifest' | 'versions' | 'history' | 'export' | 'diff' | 'changes', string>
 >;
 
 /**
@@ -41,6 +41,7 @@ export function buildInspectCommands(
   const formatDiffSide = (snapshot: string, sideRevision: number | undefined): string =>
     sideRevision === undefined ? snapshot : `${snapshot}@${sideRevision}`;
   return {
+    changes: formatCommand('revert', '--list', ...sourceArguments),
     levels: formatCommand('ls', reference, ...prefixArguments, ...pointArguments, ...sourceArguments),
     export: formatCommand(
       'export',

@@ -37,7 +37,7 @@ export function describeRevisionAtTime(
 
 /** The warning for a snapshot that is used without the change log after it. */
 export function describeNewerWrites(newest: NewestWrite, isCommandLine = true): string {
-  const remedy = isCommandLine ? 'add --time now' : 'choose the time "now"';
+  const remedy = isCommandLine ? 'add --time now' : 'choose "Newest stored write" (the time "now")';
   const newerChangesNote = `the change log has newer changes than this snapshot, up to ${formatWriteRevisionAndTime(newest)}`;
   return newest.unusable === undefined
     ? `${newerChangesNote}: ${remedy} to include them`

@@ -1,9 +1,8 @@
 /* Decides which incidents and resolutions must be sent to a channel. The functions have no side effects. */
 import {
-  completeCommands,
-  formatDeletionCommands,
+  type CommandAccess,
+  formatAdvice,
   formatProblemTitle,
-  formatRecoveryCommand,
   type Incident,
   listIncidents,
   type Problem,
@@ -12,6 +11,7 @@ import {
   filterProblemsByCluster,
   SEVERITIES,
   type Severity,
+  toTeamProblems,
 } from '@etcd-kloset/health';
 import { type EventData, findCommonLabels } from '@etcd-kloset/jobs/webhooks';
 import { type ChannelSettings, type Labels, receivesCloudEvents } from './channel-settings.ts';
@@ -25,8 +25,8 @@ export interface Situation {
   readonly problemList: ProblemList;
   /** The labels of every known cluster, by its name. */
   readonly labels: ReadonlyMap<string, Labels>;
-  /** The address of a store, for recovery commands. Default: its name in the list. */
-  readonly findStoreAddress?: ((store: string) => string | undefined) | undefined;
+  /** How the commands of a problem reach its backups. Default: through its store, whose name is its address. */
+  readonly findAccess?: ((problem: Problem) => CommandAccess) | undefined;
   /**
    * Set if several notifiers report the same outages without sharing their state. All that give the same text open one
    * alert in PagerDuty.
@@ -49,11 +49,17 @@ export function selectChannelProblems(
     ({ id }) => id !== `channel.failing///${name}`,
   );
   if (coversCluster === undefined) return problemsExceptOwnFailure;
-  return filterProblemsByCluster(
-    { problems: problemsExceptOwnFailure },
-    (cluster) => labelsByCluster.has(cluster) && coversCluster(labelsByCluster.get(cluster)!, cluster),
-    true,
+  return toTeamProblems(
+    filterProblemsByCluster(
+      { problems: problemsExceptOwnFailure },
+      (cluster) => labelsByCluster.has(cluster) && coversCluster(labelsByCluster.get(cluster)!, cluster),
+      true,
+    ),
   );
+}
+
+export function adviseOn(problem: Problem, { findAccess }: Situation): ReturnType<typeof formatAdvice> {
+  return formatAdvice(problem, findAccess?.(problem) ?? { store: problem.store });
 }
 
 /** The incidents that should be open in a channel. */
@@ -144,8 +150,8 @@ function buildIncidentNotification(
   situation: Situation,
   channel: Subscription,
 ): NotifiedIncident {
-  const { labels, findStoreAddress = (store: string): string => store } = situation;
-  const { id, code, store, since, cause, remedy } = problem;
+  const { labels } = situation;
+  const { id, code, store, since, cause } = problem;
   const data: EventData<'problem.opened'> = {
     problem: id,
     code,
@@ -157,10 +163,8 @@ function buildIncidentNotification(
     since,
     cause,
     consequences: [...new Set(consequences.map((each) => PROBLEM_KINDS[each.code].title))],
-    remedy: completeCommands(remedy, problem, store && findStoreAddress(store)),
     incident: problem.incident,
-    instructions: formatDeletionCommands(problem, store && findStoreAddress(store)),
-    command: formatRecoveryCommand(problem, store && findStoreAddress(store)),
+    ...adviseOn(problem, situation),
   };
   return {
     data,

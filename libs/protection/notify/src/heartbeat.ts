@@ -4,9 +4,6 @@
  * heartbeat leaves the problems of clusters to the channels that report them.
  */
 import {
-  completeCommands,
-  formatDeletionCommands,
-  formatRecoveryCommand,
   formatRecoveryInstructions,
   formatTruncatedList,
   isOngoingCriticalProblem,
@@ -15,7 +12,7 @@ import {
 } from '@etcd-kloset/health';
 import { escapeForTerminal } from '@etcd-kloset/errors';
 import { type ChannelSettings } from './channel-settings.ts';
-import { selectChannelProblems, type Situation } from './compare-incidents.ts';
+import { adviseOn, selectChannelProblems, type Situation } from './compare-incidents.ts';
 import { type HeartbeatState } from './state.ts';
 
 /** For how long a mass deletion fails a heartbeat after its first delivery. */
@@ -67,10 +64,7 @@ export function planHeartbeat(
     failure === 'deletion' ? undefined : healthPing?.text,
     ...deletions.flatMap((deletion) => [
       `${failure === undefined ? 'Still open in ' : ''}${formatCause(deletion)}`,
-      formatDeletionCommands(
-        deletion,
-        deletion.store && (situation.findStoreAddress ?? String)(deletion.store),
-      ),
+      adviseOn(deletion, situation).instructions,
     ]),
   ];
   const text = escapeForTerminal(lines.filter((line) => line !== undefined).join('\n'));
@@ -98,20 +92,20 @@ function formatCause({ clusters, cause }: Problem): string {
  * @param delegatedClusters the clusters with a critical problem that another channel reports
  */
 function buildHealthPing(
-  { problemList, labels: labelsByCluster, findStoreAddress = String }: Situation,
+  situation: Situation,
   channel: ChannelSettings,
   problems: readonly Problem[],
   hasDeletions: boolean,
   delegatedClusters: ReadonlySet<string>,
 ): Ping | undefined {
+  const { problemList, labels: labelsByCluster } = situation;
   const ongoingCriticalProblems = problems.filter(isOngoingCriticalProblem);
   const criticalProblemIds = new Set<string | undefined>(ongoingCriticalProblems.map(({ id }) => id));
   const rootCauseLines = ongoingCriticalProblems
     .filter(({ causedBy }) => !criticalProblemIds.has(causedBy))
-    .flatMap((problem) => {
-      const command = formatRecoveryCommand(problem, problem.store && findStoreAddress(problem.store));
-      return [formatCause(problem), ...(command === undefined ? [] : [formatRecoveryInstructions(command)])];
-    });
+    .flatMap((problem) =>
+      [formatCause(problem), formatRecoveryInstructions(adviseOn(problem, situation)) ?? []].flat(),
+    );
   if (rootCauseLines.length > 0) return { kind: 'fail', text: rootCauseLines.join('\n') };
   const coveredClusters = new Set(
     [...labelsByCluster].flatMap(([name, clusterLabels]) =>
@@ -140,10 +134,7 @@ function buildHealthPing(
     ...new Set(
       warnings
         .filter(({ code }) => ['drill.overdue', 'etcd.member-down', 'host.not-installed'].includes(code))
-        .map(
-          (problem) =>
-            `${problem.cause} ${completeCommands(problem.remedy, problem, problem.store && findStoreAddress(problem.store))}`,
-        ),
+        .map((problem) => `${problem.cause} ${adviseOn(problem, situation).remedy}`),
     ),
     ...(unconfirmedClusters.length === 0
       ? []

@@ -13,14 +13,14 @@ const MAX_PENDING = 2000;
 
 /** @returns undefined if no incident has opened, become more severe or ended */
 export function queueIncidentChanges(
-  { problemList, labels }: Situation,
+  { problemList, labels, findAccess }: Situation,
   recorderNames: readonly string[],
   { open, pending }: RecorderState = { open: [], pending: {} },
 ): RecorderState | undefined {
   if (recorderNames.length === 0) return undefined;
   const changes = listIncidentChangesToSend(
     // Viewers can read the event stream, and must not learn the address of a store.
-    { problemList, labels, findStoreAddress: () => undefined },
+    { problemList, labels, findAccess: (problem) => ({ ...findAccess?.(problem), store: undefined }) },
     { name: '', source: '', format: 'cloudevents', events: ['problem.opened'] },
     open,
   );

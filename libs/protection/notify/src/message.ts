@@ -46,7 +46,16 @@ export function describeEvent(event: CloudEvent, publicUrl: string | undefined):
 }
 
 function listIncidentDetails(
-  { clusters, since, cause, consequences, remedy, instructions, command }: EventData<'problem.opened'>,
+  {
+    clusters,
+    since,
+    cause,
+    consequences,
+    remedy,
+    instructions,
+    command,
+    commandNote,
+  }: EventData<'problem.opened'>,
   isResolution: boolean,
 ): (string | undefined)[] {
   const clustersLine =
@@ -62,7 +71,7 @@ function listIncidentDetails(
     consequences.length === 0 ? undefined : `Consequences: ${consequences.join('; ')}.`,
     remedy,
     instructions,
-    command && formatRecoveryInstructions(command),
+    formatRecoveryInstructions({ command, commandNote }),
     clustersLine,
   ];
 }

@@ -226,7 +226,7 @@ function planRetry(error: unknown, previousRetry: ChannelState['retry'], now: nu
 function batchChanges(changes: readonly Change[], { format }: ChannelSettings): Change[][] {
   if (format === 'pagerduty' || receivesCloudEvents(format)) return changes.map((change) => [change]);
   const changesByProblemKind = Map.groupBy(changes, ({ isResolution, incident: { data } }) =>
-    isResolution ? data.code : `${data.code} ${data.severity} ${data.command ?? ''}`,
+    isResolution ? data.code : `${data.code} ${data.severity} ${data.command ?? data.instructions ?? ''}`,
   );
   return [...changesByProblemKind.values()].flatMap((group) =>
     group.length > MAX_SEPARATE_MESSAGES ? [group] : group.map((change) => [change]),

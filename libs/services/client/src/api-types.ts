@@ -4327,6 +4327,7 @@ export interface components {
         clusters: string[];
         code: string;
         command?: string;
+        commandNote?: string;
         consequences: string[];
         /** @description The id that a confirmation of this problem names. */
         incident?: string;
@@ -4365,6 +4366,7 @@ export interface components {
         clusters: string[];
         code: string;
         command?: string;
+        commandNote?: string;
         consequences: string[];
         /** @description The id that a confirmation of this problem names. */
         incident?: string;
@@ -4406,6 +4408,7 @@ export interface components {
         clusters: string[];
         code: string;
         command?: string;
+        commandNote?: string;
         consequences: string[];
         /** @description The id that a confirmation of this problem names. */
         incident?: string;
@@ -4444,6 +4447,7 @@ export interface components {
         clusters: string[];
         code: string;
         command?: string;
+        commandNote?: string;
         consequences: string[];
         /** @description The id that a confirmation of this problem names. */
         incident?: string;
@@ -6215,6 +6219,8 @@ export interface components {
        */
       cluster: string;
       commands: {
+        /** @description Lists the cluster’s recent changes, to revert one. */
+        changes?: string;
         diff?: string;
         /** @description Exports objects as manifests. */
         export?: string;
@@ -6593,6 +6599,8 @@ export interface components {
         | 'schedule.paused';
       /** @description The command that restores the whole cluster to that state, or recovers it from an outage of etcd. */
       command?: string;
+      /** @description Introduces `command`, and says who runs it. */
+      commandNote?: string;
       /**
        * Format: date-time
        * @description When an outage ended. It stays open while its clusters catch up.
@@ -6603,8 +6611,13 @@ export interface components {
       id: string;
       /** @description The id that a confirmation of this problem names. */
       incident?: string;
-      /** @description For a mass deletion: lines of text with the commands that restore only the deleted keys, and acknowledge it. */
+      /** @description Lines of text with the commands that restore only the deleted keys, and that confirm the incident. */
       instructions?: string;
+      /**
+       * @description The caller is limited to some clusters, and cannot fix this problem of the installation. It has no steps, and follows the caller’s own problems.
+       * @constant
+       */
+      isForPlatformTeam?: true;
       /**
        * @description The problem is an outage of a store or of the services.
        * @constant
@@ -7162,6 +7175,11 @@ export interface components {
       };
       /** @description The stores for which the API has the owner key, and so can read snapshot contents. */
       owner: string[];
+      /**
+       * @description Set if the API has the signing key, which pins and releases of restore points need.
+       * @constant
+       */
+      signsOrders?: true;
     };
     SignIn: {
       signIn: {
@@ -7685,6 +7703,8 @@ export interface components {
     ToldStore: {
       /** @description The store’s address, without references to this service’s files. Shown only to operators and administrators. For other roles the commands have `STORE` instead. */
       address?: string;
+      /** @description Set if the commands read the store through the API at this address, with an API key. */
+      api?: string;
       /** @description The store’s owner keys. A restore needs one of them. Shown only with `address`. */
       keys?: {
         name: string;

@@ -11,6 +11,7 @@ export { BACKUP_PRIORITY } from './backup/backup-priority.ts';
 export { setConcurrency } from './queues/open-worker.ts';
 export { addUniqueJob } from './queues/unique-jobs.ts';
 export { failureToError, readJobFailure, readChildFailure, deleteChildResults } from './queues/child-jobs.ts';
+export { toServiceAdvice } from './queues/service-advice.ts';
 export { toJobFailure, parseJobFailure, isUnfinished } from './queues/job-state.ts';
 export { maintenanceQueue, type MaintenanceQueue } from './queues/queue-names.ts';
 export { findRetriedFailures, findUnrunDrill, findUnservedQueues } from './queues/queue-depths.ts';

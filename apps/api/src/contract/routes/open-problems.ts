@@ -27,6 +27,10 @@ const openProblemSchema = z
       .literal(true)
       .optional()
       .meta({ description: 'The problem is an outage of a store or of the services.' }),
+    isForPlatformTeam: z.literal(true).optional().meta({
+      description:
+        'The caller is limited to some clusters, and cannot fix this problem of the installation. It has no steps, and follows the caller’s own problems.',
+    }),
     severity: z.enum(SEVERITIES).meta({ description: 'A critical problem makes its clusters unhealthy.' }),
     store: store.optional(),
     clusters: z.array(z.string()).meta({ description: 'The affected clusters that the caller may see.' }),
@@ -50,12 +54,13 @@ const openProblemSchema = z
       }),
     instructions: z.string().optional().meta({
       description:
-        'For a mass deletion: lines of text with the commands that restore only the deleted keys, and acknowledge it.',
+        'Lines of text with the commands that restore only the deleted keys, and that confirm the incident.',
     }),
     command: z.string().optional().meta({
       description:
         'The command that restores the whole cluster to that state, or recovers it from an outage of etcd.',
     }),
+    commandNote: z.string().optional().meta({ description: 'Introduces `command`, and says who runs it.' }),
     causedBy: z.string().optional().meta({
       description: 'The id of the problem that explains this one. Notifications report only that problem.',
     }),

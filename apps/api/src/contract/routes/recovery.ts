@@ -22,6 +22,9 @@ const recoveryStoreSchema = z
   .object({
     name: store,
     kind: z.enum(DESTINATION_KINDS),
+    api: z.string().optional().meta({
+      description: 'Set if the commands read the store through the API at this address, with an API key.',
+    }),
     address: z.string().optional().meta({
       description:
         'The store’s address, without references to this service’s files. Shown only to operators and administrators. For other roles the commands have `STORE` instead.',
@@ -165,6 +168,7 @@ const commandsSchema = z
       versions: commandText.meta({ description: 'Lists the key’s versions in this snapshot.' }),
       history: commandText.meta({ description: 'Lists the key’s versions in all snapshots.' }),
       diff: commandText,
+      changes: commandText.meta({ description: 'Lists the cluster’s recent changes, to revert one.' }),
     }),
   })
   .meta({ id: 'LookCommands' });

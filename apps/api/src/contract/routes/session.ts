@@ -14,6 +14,9 @@ const sessionSchema = z
     owner: z.array(store).meta({
       description: 'The stores for which the API has the owner key, and so can read snapshot contents.',
     }),
+    signsOrders: z.literal(true).optional().meta({
+      description: 'Set if the API has the signing key, which pins and releases of restore points need.',
+    }),
   })
   .meta({ id: 'Session' });
 export type SessionView = z.infer<typeof sessionSchema>;

@@ -221,7 +221,7 @@ function sendNotifications(
     labels: new Map(clusterName === undefined ? [] : [[clusterName, {}]]),
     channels: channels.map(toChannelSettings),
     recorders: { journal: createJournalRecorder(context, problemList) },
-    findStoreAddress: () => toPortableAddress(storeAddress),
+    findAccess: () => ({ store: toPortableAddress(storeAddress) }),
     sharedOutageScope: toPortableAddress(storeAddress),
   };
   return notifier.runDeliveryRound(notificationRound, signal);

@@ -55,7 +55,7 @@ status: { replicas: 3 }`),
     },
     removed: ['metadata.ownerReferences'],
     remarks: [
-      'The object was already being deleted, and no manifest can stop that. `etcd-kloset revert` protects its volume and restores it.',
+      'The object was already being deleted, and no manifest can stop that. `etcd-kloset revert` restores it, and protects the volume of a claim.',
       'Its owner references were removed, because an outdated owner UID would get it garbage-collected immediately.',
     ],
   });

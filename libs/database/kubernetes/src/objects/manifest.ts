@@ -158,7 +158,7 @@ function cleanMetadata(mutableManifest: Draft, removedFieldPaths: string[], rema
   if (metadata === undefined) return;
   if (metadata['deletionTimestamp'] !== undefined)
     remarks.push(
-      'The object was already being deleted, and no manifest can stop that. `etcd-kloset revert` protects its volume and restores it.',
+      'The object was already being deleted, and no manifest can stop that. `etcd-kloset revert` restores it, and protects the volume of a claim.',
     );
   deleteFields(metadata, SET_BY_SERVER);
   if (metadata['name'] !== undefined) delete metadata['generateName'];

@@ -46,7 +46,7 @@ export async function compareHashes(
   basis: ProofBasis,
   signal?: AbortSignal,
 ): Promise<Verdict> {
-  if (basis.scope === 'none') return buildUnverifiedVerdict('no member was asked (--proof none)', []);
+  if (basis.scope === 'none') return buildUnverifiedVerdict('no member was asked (proof: none)', []);
   const votersWithoutUsableHash: UnansweredVoter[] = [];
   const comparableAnswers: { answer: MemberAnswer; compactRevision: number; hash: number }[] = [];
   for (const memberAnswer of answers) {
@@ -126,7 +126,7 @@ export async function compareHashes(
   const quorumSize = Math.floor(basis.voters / 2) + 1;
   if (hashComparisons.length < quorumSize) {
     const onlySourceAskedNote =
-      basis.scope === 'source' ? ': only the member that was read was asked (--proof source)' : '';
+      basis.scope === 'source' ? ': only the member that was read was asked (proof: source)' : '';
     return buildUnverifiedVerdict(
       `${hashComparisons.length} of ${basis.voters} voters confirmed it, ${quorumSize} are needed${onlySourceAskedNote}${failureDetails}`,
       hashComparisons,

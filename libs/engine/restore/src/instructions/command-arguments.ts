@@ -5,6 +5,8 @@ import { STORAGE_BACKENDS, type StorageKind } from '@etcd-kloset/storage/backend
 export interface StoreDescription {
   /** Undefined if the reader may not see the address. The commands then contain the placeholder `STORE`. */
   readonly address: string | undefined;
+  /** The address of an API that serves the backups. The commands then need neither the store nor the owner key. */
+  readonly api?: string | undefined;
   readonly id: string;
   readonly kind: StorageKind;
   /** The server's endpoint, if it comes from the environment instead of the address. */
@@ -28,7 +30,9 @@ export function buildStoreAndKeyArguments({
   address = 'STORE',
   id,
   hasIdentity,
+  api,
 }: StoreDescription): string[] {
+  if (api !== undefined) return ['--api', api];
   const ownerKeyArguments = hasIdentity
     ? ['--key-file', 'identity.txt']
     : ['--passphrase-file', 'passphrase'];
@@ -52,7 +56,8 @@ export function buildRestorePointArguments({ revision, time }: RestorePointChoic
 }
 
 /** The shell commands that give another machine access to a store. The user fills in each `…`. */
-export function listStoreAccessSetupCommands({ kind, endpoint }: StoreDescription): string[] {
+export function listStoreAccessSetupCommands({ kind, endpoint, api }: StoreDescription): string[] {
+  if (api !== undefined) return [];
   return [
     ...STORAGE_BACKENDS[kind].signInCommands,
     ...(endpoint === undefined ? [] : [formatShellCommand(['export', `AWS_ENDPOINT_URL=${endpoint}`])]),

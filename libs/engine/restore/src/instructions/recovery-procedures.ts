@@ -152,7 +152,7 @@ function listSshDestinations(hosts: readonly RecoveryHost[]): string[] {
 const SSH = {
   name: 'ssh',
   title: 'Recover over SSH',
-  when: 'Your workstation reaches the hosts with ssh. The owner key and the credentials stay on the workstation.',
+  when: 'Your workstation reaches the hosts with ssh. All keys and credentials stay on the workstation.',
 } as const;
 const SSH_NAMES = 'The hosts have the names of the etcd members, so replace those that ssh does not know.';
 
@@ -270,7 +270,7 @@ async function buildDistributionProcedures(
     : {
         name: 'snapshot',
         title: 'Recover from your workstation',
-        when: 'The owner key and the credentials stay on the workstation.',
+        when: 'All keys and credentials stay on the workstation.',
         steps: [
           {
             title: 'Write the snapshot file',

@@ -297,7 +297,8 @@ function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Find
       remedy: 'Renew the certificate, and take a backup with it.',
       action: 'back-up',
     };
-  if (hostFilesProblem !== undefined) yield buildHostFilesFinding(hostFilesProblem);
+  if (hostFilesProblem !== undefined)
+    yield buildHostFilesFinding(hostFilesProblem, policy.hostCount !== undefined);
   if (policy.scheduleWarning !== undefined)
     yield {
       code: 'schedule.too-slow',

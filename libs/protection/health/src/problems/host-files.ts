@@ -47,7 +47,7 @@ function listEncryptionKeyNames({ kubernetes }: Pick<Summary, 'kubernetes'>): st
   return kubernetes?.encrypted.map(({ provider, key }) => `${provider} ${key}`) ?? [];
 }
 
-export function buildHostFilesFinding(problem: HostFilesProblem): Finding {
+export function buildHostFilesFinding(problem: HostFilesProblem, isInstalledBySetup: boolean): Finding {
   return {
     code: 'host-files.missing',
     cause:
@@ -55,6 +55,9 @@ export function buildHostFilesFinding(problem: HostFilesProblem): Finding {
         ? 'No backup has the certificate authorities and the configuration of a control-plane host, so lost hosts cannot be replaced.'
         : 'The cluster encrypts data with a key that may be newer than the last backup of its host files, so new hosts may be unable to read that data.',
     remedy:
-      'Take a backup on a control-plane host with `--attach-preset kubeadm` (or `k3s`, `rke2`, `openshift`). If etcd has hosts of its own, also name the hosts of the API servers in `setup --ssh`. If the Helm chart runs in this cluster, the log of its container host-files names the cause.',
+      'Take a backup on a control-plane host with `--attach-preset kubeadm` (or `k3s`, `rke2`, `openshift`). ' +
+      (isInstalledBySetup
+        ? 'If etcd has hosts of its own, also name the hosts of the API servers in `setup --ssh`.'
+        : 'If the Helm chart runs in this cluster, the log of its container host-files names the cause.'),
   };
 }

@@ -1,5 +1,12 @@
+export {
+  buildAccessOptions,
+  type CommandAccess,
+  completeCommands,
+  formatAdvice,
+  formatRecoveryInstructions,
+  formatRollbackCommand,
+} from './advice.ts';
 export { buildRevokedKeyFinding } from './backup-findings.ts';
-export { completeCommands } from './complete-commands.ts';
 export * from './evidence.ts';
 export {
   API_REPORTER,
@@ -30,12 +37,11 @@ export {
 } from './problem-kinds.ts';
 export {
   formatTruncatedList,
-  formatRecoveryInstructions,
-  formatRecoveryCommand,
   formatProblemTitle,
   type Problem,
   PROBLEM_ACTIONS,
   type ProblemAction,
   type ProblemList,
 } from './problem.ts';
-export { formatDeletionCommands, isUndoneByWriteBack } from './deletion-commands.ts';
+export { concernsPlatformTeam, PLATFORM_REMEDY, toTeamProblems } from './team-problems.ts';
+export { isUndoneByWriteBack } from './undone-deletion.ts';

@@ -40,7 +40,7 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
       action: 'renew-key',
       cause: `The last backup of ${formatTruncatedList(clusters)} used a key that is retired at ${formatTime(oldKeys.map(({ retiresAt }) => retiresAt).sort()[0]!)}.`,
       remedy:
-        'Give each of these clusters a new key, and run `etcd-kloset setup` with it. The problem closes with their next backups.',
+        'Replace the key of each of these clusters with a new one. The problem closes with their next backups.',
     };
   }
   for (const { cluster, message } of leftOut)

@@ -1,4 +1,3 @@
-import { suggestCommand } from '@etcd-kloset/errors';
 import { PROBLEM_KINDS, type ProblemCode, type Severity } from './problem-kinds.ts';
 
 /** The remedies that the product can carry out. Each interface offers them in its own way: as a command, a route or a button. */
@@ -101,34 +100,6 @@ export interface Finding extends Pick<
 
 export function formatProblemTitle({ code, reason }: Pick<Problem, 'code' | 'reason'>): string {
   return reason === undefined ? PROBLEM_KINDS[code].title : `${PROBLEM_KINDS[code].title}: ${reason}`;
-}
-
-function needsRecovery({ code, restorePoint, endedAt }: Problem): boolean {
-  return restorePoint !== undefined || (code === 'etcd.unavailable' && endedAt === undefined);
-}
-
-/**
- * The command that restores the state before a loss of data. After an outage of etcd, it names no restore point, because
- * `recover` then diagnoses the hosts.
- *
- * @param storeAddress default: a placeholder
- */
-export function formatRecoveryCommand(problem: Problem, storeAddress = 'STORE'): string | undefined {
-  const {
-    restorePoint,
-    clusters: [cluster],
-  } = problem;
-  if (!needsRecovery(problem) || cluster === undefined) return undefined;
-  const clusterLocation = { store: storeAddress, cluster };
-  if (restorePoint === undefined) return suggestCommand('recover', [], clusterLocation);
-  return 'snapshot' in restorePoint
-    ? suggestCommand('recover', [restorePoint.snapshot], { ...clusterLocation, time: 'now' })
-    : suggestCommand('recover', ['latest'], { ...clusterLocation, revision: String(restorePoint.revision) });
-}
-
-/** A problem contains neither the owner key nor the etcd hosts, but the workstation remembers both. */
-export function formatRecoveryInstructions(command: string): string {
-  return `To restore the whole cluster, run this on the workstation that ran \`setup\`, or elsewhere with the owner key (--key-file) and the etcd hosts (--ssh):\n  ${command}`;
 }
 
 /** The first few items, and the number of the others. */

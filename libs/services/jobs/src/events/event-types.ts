@@ -67,10 +67,12 @@ const incident = z.object({
   consequences: z.array(z.string()),
   remedy: z.string(),
   incident: z.string().optional().meta({ description: 'The id that a confirmation of this problem names.' }),
-  /** For a mass deletion: lines of text with the commands that restore only the deleted keys, and acknowledge it. */
+  /** Lines of text with the commands that restore only the deleted keys, and that confirm the incident. */
   instructions: z.string().optional(),
   /** The command that restores the state before a loss of data. */
   command: z.string().optional(),
+  /** Introduces `command`, and says who runs it. */
+  commandNote: z.string().optional(),
 });
 
 export const massDeletionSchema = z.object({

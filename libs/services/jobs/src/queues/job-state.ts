@@ -1,6 +1,7 @@
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { type Job, type JobState } from 'bullmq';
 import { orRedisError } from '../redis/redis-errors.ts';
+import { toServiceAdvice } from './service-advice.ts';
 
 /** Whether the job has completed or failed. */
 export function isFinished(state: JobState | 'unknown'): boolean {
@@ -97,6 +98,6 @@ export function toJobFailure(error: unknown): JobFailure {
   return {
     code: klosetError?.code ?? 'job.unexpected',
     message: advice === undefined ? description : description.slice(0, -advice.length - 1),
-    ...(advice === undefined ? {} : { advice }),
+    ...(advice === undefined ? {} : { advice: toServiceAdvice(advice) }),
   };
 }

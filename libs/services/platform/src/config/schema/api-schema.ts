@@ -134,7 +134,8 @@ export const apiSchema = z
     publicUrl: textSchema({ findProblem: findUrlProblem })
       .optional()
       .meta({
-        description: 'The external URL of the API, including any path prefix of a proxy.',
+        description:
+          'The external URL of the API, including any path prefix of a proxy. Messages link to it, and print commands with it if the API has the owner key.',
         examples: ['https://backups.example.net'],
       }),
     trustedProxies: integerSchema(0, 10)

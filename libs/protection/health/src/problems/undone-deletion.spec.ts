@@ -1,4 +1,4 @@
-import { isUndoneByWriteBack } from './deletion-commands.ts';
+import { isUndoneByWriteBack } from './undone-deletion.ts';
 
 it.each<[string, boolean, number, string[], boolean]>([
   ['closes a deletion whose keys it has all created', false, 4, ['/a/1', '/b/1'], true],

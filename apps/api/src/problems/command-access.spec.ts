@@ -1,4 +1,4 @@
-import { toShareableStoreAddress } from './notified-address.ts';
+import { toShareableStoreAddress } from './command-access.ts';
 
 describe("a store's address in a notification", () => {
   it.each([
