@@ -26,10 +26,7 @@ await describeConsole('the tab "Recent changes"', (fixture) => {
       expect((await burst.getByLabel('Changes').innerText()).split('\n').map((line) => line.trim())).toEqual(
         changes.map(({ change, object, fields }) => `${change} ${object} ${fields.join(', ')}`.trim()),
       );
-      // The console does not know where the user keeps the owner key.
-      expect(await burst.getByLabel('Revert').innerText()).toBe(
-        command.replace(' --key-file identity.txt', ''),
-      );
+      expect(await burst.getByLabel('Revert').innerText()).toBe(command);
     }
   });
 });

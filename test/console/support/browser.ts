@@ -58,7 +58,7 @@ export async function goTo(page: Page, view: string): Promise<void> {
   });
 }
 
-/** Lists the violations of axe's rules, and reports a page that is wider than the window. */
+/** Lists the violations of axe's rules, and reports a page that is wider than the window or a dialog that hides its main button. */
 export async function findAccessibilityProblems(page: Page): Promise<string[]> {
   // An element that is still fading in would fail the contrast rule.
   await page.evaluate(`Promise.allSettled(
@@ -72,15 +72,42 @@ export async function findAccessibilityProblems(page: Page): Promise<string[]> {
       nodes.map(({ html, failureSummary }) => `${id}: ${html}: ${failureSummary}`),
     ),
     ...(tooWide > 0 ? [`the page is ${tooWide} px wider than the window`] : []),
+    ...(await findHiddenDialogButton(page)),
   ];
 }
 
+const LOW_WINDOWS = [
+  { width: 390, height: 720 },
+  { width: 1280, height: 720 },
+];
+
+/** A dialog's main button is its highlighted one, or else its first. It must be in sight without scrolling. */
+async function findHiddenDialogButton(page: Page): Promise<string[]> {
+  const body = page.getByRole('dialog').locator('.mantine-Modal-body');
+  if ((await body.count()) === 0) return [];
+  const highlighted = body.locator(HIGHLIGHTED_BUTTON);
+  const button = ((await highlighted.count()) > 0 ? highlighted : body.getByRole('button')).first();
+  const originalSize = page.viewportSize()!;
+  const problems: string[] = [];
+  for (const size of LOW_WINDOWS) {
+    await page.setViewportSize(size);
+    await page.evaluate("document.querySelector('[role=dialog]').scrollTo(0, 0)");
+    const [box, dialog] = [(await button.boundingBox())!, (await page.getByRole('dialog').boundingBox())!];
+    if (
+      box.y + box.height > Math.min(size.height, dialog.y + dialog.height) ||
+      box.x + box.width > size.width
+    )
+      problems.push(`"${await button.innerText()}" is out of sight at ${size.width} × ${size.height} px`);
+  }
+  await page.setViewportSize(originalSize);
+  return problems;
+}
+
+const HIGHLIGHTED_BUTTON = '.mantine-Button-root:is([data-variant=filled], :not([data-variant]))';
+
 /** The names of the highlighted buttons. */
 export function listHighlightedButtons(page: Page): Promise<string[]> {
-  return page
-    .getByRole('main')
-    .locator('.mantine-Button-root:is([data-variant=filled], :not([data-variant]))')
-    .allInnerTexts();
+  return page.getByRole('main').locator(HIGHLIGHTED_BUTTON).allInnerTexts();
 }
 
 /** Shows the problems of a row in the overview, which opens the most urgent rows by itself. */

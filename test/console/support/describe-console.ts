@@ -71,28 +71,26 @@ export function describeConsole(title: string, suite: (fixture: DemoFixture) => 
 
 export interface InstallFixture {
   readonly services: Services;
-  /** Opens the console, signed in with the key of the first start. */
-  open(): Promise<Page>;
+  /** Opens the console, by default with the key of the first start. */
+  open(key?: string): Promise<Page>;
 }
 
 /**
  * Starts a new local install without clusters for the enclosing suite.
  *
- * @param configure returns settings for the configuration file. It gets a folder for further files.
+ * @param configure returns settings for the configuration file. It gets a folder for further files, and the state folder.
  */
 export function useEmptyInstall(
   programs: Programs,
-  configure: (folder: string) => Promise<object> = () => Promise.resolve({}),
+  configure: (folder: string, state: string) => Promise<object> = () => Promise.resolve({}),
 ): InstallFixture {
   const folder = temporaryFolder();
   let services: Services;
   beforeAll(async () => {
     const config = path.join(folder, 'etcd-kloset.yaml');
-    await writeFile(config, JSON.stringify(await configure(folder)));
-    services = await startServices(await mkdtemp(path.join(folder, 'state-')), programs, [
-      '--config',
-      config,
-    ]);
+    const state = await mkdtemp(path.join(folder, 'state-'));
+    await writeFile(config, JSON.stringify(await configure(folder, state)));
+    services = await startServices(state, programs, ['--config', config]);
   });
   afterAll(() => services.stop());
   const open = useBrowser(programs);
@@ -100,6 +98,6 @@ export function useEmptyInstall(
     get services() {
       return services;
     },
-    open: () => open(services.address, services.adminKey),
+    open: (key = services.adminKey) => open(services.address, key),
   };
 }

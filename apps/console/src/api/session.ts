@@ -68,6 +68,12 @@ export function useHasRole(role: Role): boolean {
   );
 }
 
+/** Whether the user may pin or release restore points. Besides the role, the API needs its signing key. */
+export function useCanOrder(role: Role): boolean {
+  const { data } = useSession();
+  return useHasRole(role) && data !== undefined && 'key' in data && data.signsOrders === true;
+}
+
 /** Whether the user is limited to some clusters. The API then refuses requests that concern a whole store. */
 export function useIsLimitedToClusters(): boolean {
   const { data } = useSession();

@@ -127,7 +127,8 @@ function StoredPolicy({
         {policy === undefined
           ? 'Its store has no policy for it. To record one'
           : 'They judge it by the policy in its store. To change the policy'}
-        , run <code>etcd-kloset setup</code> or <code>etcd-kloset policy set</code>.
+        , the store’s owner runs <code>etcd-kloset policy set</code>, or repeats the installation on the
+        hosts.
       </Text>
       {policy && (
         <dl className="facts">

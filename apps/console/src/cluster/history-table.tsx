@@ -2,7 +2,7 @@ import { Group, Button, SegmentedControl, Stack, Text, Title } from '@mantine/co
 import { useState, useMemo, useCallback, memo } from 'react';
 import { Link } from 'wouter';
 import { usePinSnapshot, useRetryJob } from '../ui/actions.ts';
-import { useHasRole } from '../api/session.ts';
+import { useCanOrder, useHasRole } from '../api/session.ts';
 import { toPointChoice, buildComparePagePath, buildRestorePagePath } from '../snapshot/restore-point.ts';
 import { formatBytes, formatCount } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
@@ -30,6 +30,7 @@ export function HistoryTable({ entries }: { readonly entries: readonly HistoryEn
     [entries, filter],
   );
   const canOperate = useHasRole('operator');
+  const canPin = useCanOrder('operator');
   const pinMutation = usePinSnapshot();
   const retryMutation = useRetryJob();
   const toggleSnapshotSelection = useCallback((snapshot: Snapshot): void => {
@@ -74,7 +75,7 @@ export function HistoryTable({ entries }: { readonly entries: readonly HistoryEn
                 entry={entry}
                 isSelected={selectedSnapshots.some(({ id }) => id === entry.id)}
                 onToggle={toggleSnapshotSelection}
-                onPin={canOperate ? pinMutation.mutate : undefined}
+                onPin={canPin ? pinMutation.mutate : undefined}
                 onRetry={canOperate ? retryMutation.mutate : undefined}
               />
             ))}

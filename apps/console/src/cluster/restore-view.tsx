@@ -15,6 +15,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Link } from 'wouter';
 import { api, API_URL } from '../api/client.ts';
+import { useIsLimitedToClusters } from '../api/session.ts';
 import { storesQuery } from '../api/stores.ts';
 import { PointPicker } from '../snapshot/point-picker.tsx';
 import {
@@ -218,6 +219,7 @@ function RecoveryProcedures({
   readonly point: ResolvedPoint;
 }) {
   const { ways: procedures, remarks, certain: isDistributionCertain, store } = recovery;
+  const isTeam = useIsLimitedToClusters();
   const isScreenNarrow = useMediaQuery('(max-width: 48em)');
   const { set: setUrlParameters } = useUrlFilters();
   // A RestoreRun does not depend on the distribution, and its user needs neither the store's URL nor its key.
@@ -259,6 +261,8 @@ function RecoveryProcedures({
           <InlineCode text={procedure.when} />{' '}
           {usesCli &&
             downloadUrl === undefined &&
+            store.api === undefined &&
+            !isTeam &&
             store.keys !== undefined &&
             store.keys.length > 0 &&
             `You need ${formatOwnerKeys(store.keys)}.`}
@@ -278,9 +282,7 @@ function RecoveryProcedures({
                   <Button component="a" href={downloadUrl} download>
                     Download
                   </Button>
-                  <Text size="sm">
-                    The download needs no key. With the owner key, you can run this instead:
-                  </Text>
+                  <Text size="sm">The download needs no key. This command writes the same file:</Text>
                 </Group>
               )}
               <Command text={command} label={title} />

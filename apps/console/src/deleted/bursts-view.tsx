@@ -4,8 +4,11 @@ import { useDebouncedValue } from '@mantine/hooks';
 import { useQuery } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
 import { type Cluster } from '../api/clusters.ts';
+import { useHasRole } from '../api/session.ts';
+import { CliCommands } from '../snapshot/cli-commands.tsx';
 import { useStorePermissions } from '../snapshot/restore-point.ts';
-import { Command } from '../ui/command.tsx';
+import { Command, isCompleteCommand } from '../ui/command.tsx';
+import { CommandNeeds } from '../ui/command-needs.tsx';
 import { useUrlFilters } from '../ui/filters.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatCount, formatCountWithNoun } from '../ui/format.ts';
@@ -25,6 +28,7 @@ const PERIODS = [
 export default function BurstsView({ cluster }: { readonly cluster: Cluster }) {
   const { name, store } = cluster;
   const { canBrowse } = useStorePermissions(cluster);
+  const isOperator = useHasRole('operator');
   const { get: getUrlParameter, set: setUrlParameters } = useUrlFilters();
   const namespaceText = getUrlParameter('namespace');
   const [namespace] = useDebouncedValue(namespaceText.trim(), 400);
@@ -40,14 +44,13 @@ export default function BurstsView({ cluster }: { readonly cluster: Cluster }) {
     gcTime: 0,
   });
   if (!canBrowse)
-    return (
-      <Stack gap="md">
-        <Text size="sm">
-          The console cannot read the objects of this cluster. With the owner key, this command lists its
-          recent changes:
-        </Text>
-        <Command text="etcd-kloset revert --store STORE --cluster …" />
-      </Stack>
+    return isOperator ? (
+      <CliCommands point={{ id: 'latest', cluster: name, store }} commandNames={['changes']} />
+    ) : (
+      <Text size="sm">
+        The console cannot read the objects of this cluster for you. An operator can get the command that
+        lists its recent changes.
+      </Text>
     );
   return (
     <Stack gap="md">
@@ -80,7 +83,8 @@ function BurstList({ bursts: { items, total, until } }: { readonly bursts: Burst
       <Text size="sm" c="dimmed" role="status">
         {total > items.length &&
           `These are the newest ${formatCount(items.length)} of ${formatCount(total)} changes. `}
-        {coverageText} Run a command with the owner key and your kubeconfig. It shows a plan before it writes.
+        {coverageText} <CommandNeeds command={items[0]!.command} /> It uses the cluster’s kubeconfig, and
+        shows a plan before it writes.
       </Text>
       {items.toReversed().map(({ time, namespaces, managers, summary, command, objects, changes }, index) => (
         <Finding
@@ -103,7 +107,7 @@ function BurstList({ bursts: { items, total, until } }: { readonly bursts: Burst
                 ].join('\n')}
               </pre>
             </details>
-            <Command text={command} label="Revert" />
+            {isCompleteCommand(command) && <Command text={command} label="Revert" />}
           </Stack>
         </Finding>
       ))}

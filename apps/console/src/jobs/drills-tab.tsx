@@ -5,7 +5,7 @@ import { Link } from 'wouter';
 import { useStartDrill } from '../ui/actions.ts';
 import { api } from '../api/client.ts';
 import { type Cluster } from '../api/clusters.ts';
-import { useHasRole } from '../api/session.ts';
+import { useCanDrill } from './pipeline-queries.ts';
 import { buildSnapshotPath } from '../snapshot/restore-point.ts';
 import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { Fact } from '../ui/fact.tsx';
@@ -31,7 +31,7 @@ const STAGES: Readonly<Record<string, string>> = {
 /** The drills (test restores) of a cluster. `?drill=` selects the report that is shown in full; the default is the newest. */
 export default function DrillsTab({ cluster: { name, store, status } }: { readonly cluster: Cluster }) {
   const { get: getUrlParameter } = useUrlFilters();
-  const canOperate = useHasRole('operator');
+  const canDrill = useCanDrill();
   const startDrillMutation = useStartDrill(name);
   const drillsQuery = useQuery({
     queryKey: ['clusters', name, 'drills'],
@@ -47,12 +47,12 @@ export default function DrillsTab({ cluster: { name, store, status } }: { readon
             <Group justify="space-between" gap="sm">
               <Text size="sm" c="dimmed" maw="40rem">
                 A drill is a test restore. It starts a temporary etcd on the latest snapshot and checks the
-                data that it serves.
+                data that it serves. It needs a drill worker.
               </Text>
               {state !== 'idle' ? (
                 <Status tone="busy">{state === 'running' ? 'Drill running' : 'Drill queued'}</Status>
               ) : (
-                canOperate &&
+                canDrill &&
                 status.newest !== undefined && (
                   <Button loading={startDrillMutation.isPending} onClick={() => startDrillMutation.mutate()}>
                     {shownDrill?.passed === false ? 'Retry drill' : 'Run drill'}

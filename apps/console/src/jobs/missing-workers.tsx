@@ -1,6 +1,7 @@
 import { Button } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
+import { useIsLimitedToClusters } from '../api/session.ts';
 import { Finding } from '../ui/finding.tsx';
 import { formatCountWithNoun } from '../ui/format.ts';
 import { jobsQuery, workersQuery } from './pipeline-queries.ts';
@@ -8,6 +9,7 @@ import { BACKUP_WORKERS, findMissingWorker, WORKER_NAMES } from './wait-reasons.
 
 /** Says how many backups wait for a kind of worker that is not running. It lists jobs only while a worker is missing. */
 export function MissingWorkers({ withLink = false }: { readonly withLink?: boolean }) {
+  const isTeam = useIsLimitedToClusters();
   const { data: workers = [] } = useQuery(workersQuery);
   const isWorkerMissing = workers.some(({ kind, live }) => live === 0 && BACKUP_WORKERS.includes(kind));
   const { data: page } = useQuery({
@@ -26,8 +28,8 @@ export function MissingWorkers({ withLink = false }: { readonly withLink?: boole
         tone="error"
         title={`${countText} waiting for a ${WORKER_NAMES[kind]}`}
         message={`No ${WORKER_NAMES[kind]} is running for the ${stores.length === 1 ? 'store' : 'stores'} ${stores.join(', ')}.`}
-        advice={`Start the service \`${kind}\`. The backups then continue by themselves.`}
-        isNextStep
+        advice={`${isTeam ? 'The platform team has to start it' : `Start the service \`${kind}\``}. The backups then continue by themselves.`}
+        isNextStep={!isTeam}
       >
         {withLink && (
           <Button component={Link} href="/jobs" size="compact-sm" variant="default">

@@ -1,6 +1,7 @@
 import { bodyOf, type components } from '@etcd-kloset/client';
-import { queryOptions } from '@tanstack/react-query';
+import { queryOptions, useQuery } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
+import { useHasRole } from '../api/session.ts';
 
 export type Job = components['schemas']['Job'];
 export type WorkerCount = components['schemas']['WorkerCount'];
@@ -12,6 +13,13 @@ export const workersQuery = queryOptions({
   queryFn: async () => (await bodyOf(api.GET('/v1/workers'))).workers,
   refetchInterval: REFRESH_MS,
 });
+
+/** Whether the user may start a drill, and a worker would run it. Drill workers are optional. */
+export function useCanDrill(): boolean {
+  const isOperator = useHasRole('operator');
+  const { data: workers = [] } = useQuery({ ...workersQuery, enabled: isOperator });
+  return isOperator && workers.some(({ kind, live }) => kind === 'drill-worker' && live !== 0);
+}
 
 /** The newest jobs in these states. */
 export const jobsQuery = (state: Job['state'][], limit = 200) =>

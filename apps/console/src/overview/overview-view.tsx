@@ -5,7 +5,7 @@ import { useState, useDeferredValue } from 'react';
 import { Link } from 'wouter';
 import { type Cluster, clustersQuery } from '../api/clusters.ts';
 import { type Problem, problemsQuery } from '../api/problems.ts';
-import { useHasRole } from '../api/session.ts';
+import { useHasRole, useIsLimitedToClusters } from '../api/session.ts';
 import { MissingWorkers } from '../jobs/missing-workers.tsx';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { useUrlFilters, FilterSelect } from '../ui/filters.tsx';
@@ -24,6 +24,7 @@ import {
 } from './cluster-filters.ts';
 import { ClustersTable } from './clusters-table.tsx';
 import { RetiredClusters } from './retired-clusters.tsx';
+import { PlatformProblems } from '../problems/platform-problems.tsx';
 import { SharedProblems } from './shared-problems.tsx';
 
 const NO_PROBLEMS: readonly Problem[] = [];
@@ -33,6 +34,7 @@ export function OverviewView() {
   const clustersQueryResult = useQuery(clustersQuery);
   const { data: problems = NO_PROBLEMS, error, refetch } = useQuery(problemsQuery());
   const isAdmin = useHasRole('admin');
+  const isTeam = useIsLimitedToClusters();
   const addButton = isAdmin && (
     <Button
       component={Link}
@@ -49,7 +51,7 @@ export function OverviewView() {
         {clustersQueryResult.data?.length !== 0 && addButton}
       </Group>
       {error !== null && clustersQueryResult.error === null && <ErrorAlert error={error} onRetry={refetch} />}
-      <MissingWorkers withLink />
+      {!isTeam && <MissingWorkers withLink />}
       <SharedProblems problems={problems} clusters={clustersQueryResult.data ?? []} />
       <QueryResult query={clustersQueryResult}>
         {(allClusters) =>
@@ -67,6 +69,7 @@ export function OverviewView() {
           )
         }
       </QueryResult>
+      <PlatformProblems problems={problems} />
       <RetiredClusters />
     </Stack>
   );

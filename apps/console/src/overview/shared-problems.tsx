@@ -14,7 +14,9 @@ interface SharedProblemsProps {
 
 /** One line for each cause that affects several clusters, a store or the services. */
 export function SharedProblems({ problems, clusters }: SharedProblemsProps) {
-  const groups = groupSharedProblems(problems, clusters);
+  const groups = groupSharedProblems(problems, clusters).filter(
+    ([first]) => first!.isForPlatformTeam !== true,
+  );
   if (groups.length === 0) return undefined;
   return (
     <section aria-label="Shared problems" className="shared-problems">

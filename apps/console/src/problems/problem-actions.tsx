@@ -5,9 +5,10 @@ import { Link, useLocation } from 'wouter';
 import { api } from '../api/client.ts';
 import { type Cluster, getDefinitionSource } from '../api/clusters.ts';
 import { listUndoCommands, type Problem } from '../api/problems.ts';
-import { useHasRole } from '../api/session.ts';
+import { useCanOrder, useHasRole } from '../api/session.ts';
 import { buildMassDeletionPath } from '../deleted/mass-deletion.ts';
-import { buildRestorePagePath } from '../snapshot/restore-point.ts';
+import { useCanDrill } from '../jobs/pipeline-queries.ts';
+import { buildRestorePagePath, useStorePermissions } from '../snapshot/restore-point.ts';
 import { useBackUp, useStartDrill, useRunMaintenanceTask, useSetSchedulePaused } from '../ui/actions.ts';
 import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
@@ -24,20 +25,17 @@ interface ProblemProps {
 /** The links to the details of a problem, and the button for its remedy if the user may carry it out. */
 export function ProblemActions(props: ProblemProps) {
   const [currentRoute] = useLocation();
-  const { code, action, clusters, command } = props.problem;
+  const { code, action, clusters, command, store = '' } = props.problem;
   // As in `status`, a restore comes before the action, which is for the rarer case that the loss was intended.
   const isRestoreNext = props.isNext && command !== undefined;
-  const canApplyRemedy = useHasRole(
-    code === 'retention.held' || action === 'check' || action === 'renew-key'
-      ? 'admin'
-      : action === 'back-up'
-        ? 'requester'
-        : 'operator',
-  );
+  const { canBrowse } = useStorePermissions({ store });
+  // Without the list of deleted objects, the command is the next step, and not the rollback of the whole cluster.
+  const hasNextLink = isRestoreNext && (canBrowse || code !== 'etcd.mass-deletion');
+  const canApplyRemedy = useCanApplyRemedy(props.problem);
   const RemedyComponent = action && REMEDIES[action];
   return (
     <>
-      {listProblemLinks(props)
+      {listProblemLinks(props, canBrowse)
         .filter(([, href]) => href !== currentRoute)
         .map(([label, href], index) => (
           <Button
@@ -45,7 +43,7 @@ export function ProblemActions(props: ProblemProps) {
             component={Link}
             href={href}
             size="compact-sm"
-            variant={isRestoreNext && index === 0 ? 'filled' : 'default'}
+            variant={hasNextLink && index === 0 ? 'filled' : 'default'}
           >
             {label}
           </Button>
@@ -61,7 +59,19 @@ export function ProblemActions(props: ProblemProps) {
   );
 }
 
-function listProblemLinks({ problem, cluster }: ProblemProps): (readonly [label: string, href: string])[] {
+function useCanApplyRemedy({ code, action }: Problem): boolean {
+  const [canRelease, canDrill] = [useCanOrder('admin'), useCanDrill()];
+  const hasRole = useHasRole(
+    action === 'check' || action === 'renew-key' ? 'admin' : action === 'back-up' ? 'requester' : 'operator',
+  );
+  if (code === 'retention.held') return canRelease;
+  return action === 'drill' ? canDrill : hasRole;
+}
+
+function listProblemLinks(
+  { problem, cluster }: ProblemProps,
+  canBrowse: boolean,
+): (readonly [label: string, href: string])[] {
   const { code, store, since, restorePoint, clusters } = problem;
   const [name = ''] = clusters;
   if (restorePoint !== undefined) {
@@ -71,6 +81,7 @@ function listProblemLinks({ problem, cluster }: ProblemProps): (readonly [label:
       revision === undefined ? 'now' : undefined,
     );
     if (code !== 'etcd.mass-deletion') return [['Restore cluster…', restoreHref]];
+    if (!canBrowse) return [['Roll back…', restoreHref]];
     const lastMassDeletion = cluster?.status.massDeletion;
     const deletionEndTime =
       lastMassDeletion !== undefined && lastMassDeletion.revisionBefore === revision

@@ -1,12 +1,13 @@
 import { type Cluster } from '../api/clusters.ts';
 import { isConsequence, listUndoCommands, type Problem } from '../api/problems.ts';
-import { Command } from '../ui/command.tsx';
+import { Command, isCompleteCommand } from '../ui/command.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatTruncatedNameList } from '../ui/format.ts';
 import { InlineCode } from '../ui/inline-code.tsx';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { RelativeTime } from '../ui/relative-time.tsx';
 import { type Tone } from '../ui/status.tsx';
+import { PlatformProblems } from './platform-problems.tsx';
 import { ProblemActions } from './problem-actions.tsx';
 
 const TONES: Record<Problem['severity'], Tone> = {
@@ -32,11 +33,12 @@ interface ProblemFindingsProps {
 
 /** The cause and the remedy of each problem, with the buttons that carry the remedy out. */
 export function ProblemFindings({ problems, cluster }: ProblemFindingsProps) {
-  const next = problems.find(
+  const ownProblems = problems.filter(({ isForPlatformTeam }) => isForPlatformTeam !== true);
+  const next = ownProblems.find(
     (problem) =>
       problem.severity !== 'info' && problem.endedAt === undefined && !isConsequence(problem, problems),
   );
-  return problems.map((problem) => (
+  const findings = ownProblems.map((problem) => (
     <Finding
       key={problem.id}
       tone={getProblemTone(problem)}
@@ -65,15 +67,29 @@ export function ProblemFindings({ problems, cluster }: ProblemFindingsProps) {
       )}
     </Finding>
   ));
+  return (
+    <>
+      {findings}
+      <PlatformProblems problems={problems} />
+    </>
+  );
 }
 
 /** The console cannot write to a cluster, so it shows the commands from the problem's instructions. */
 function UndoCommands({ problem }: { readonly problem: Problem }) {
   if (problem.restorePoint === undefined && problem.command !== undefined)
-    return <Command text={problem.command} label="Recover" />;
+    return (
+      isCompleteCommand(problem.command) && (
+        <>
+          <div className="dim small">{problem.commandNote}</div>
+          <Command text={problem.command} label="Recover" />
+        </>
+      )
+    );
   const commands = listUndoCommands(problem);
   return (
-    commands.length > 0 && (
+    commands.length > 0 &&
+    commands.every(isCompleteCommand) && (
       <>
         <Command text={commands.join('\n')} label="Revert" />
         <div className="dim small">

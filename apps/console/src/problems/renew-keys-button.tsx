@@ -1,6 +1,7 @@
-import { Button, Group, Modal, Stack, Text } from '@mantine/core';
+import { Button, Group, Stack, Text } from '@mantine/core';
 import { useState } from 'react';
 import { ClusterKeyCommand, useClusterKey } from '../cluster-form/setup-command.tsx';
+import { Dialog } from '../ui/dialog.tsx';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { type Problem } from '../api/problems.ts';
@@ -19,24 +20,19 @@ export function RenewKeysButton({
       <Button size="compact-sm" variant={variant} onClick={() => setOpen(true)}>
         Renew keys…
       </Button>
-      <Modal
-        opened={isOpen}
-        onClose={() => setOpen(false)}
-        title="Renew keys"
-        size="xl"
-        closeButtonProps={{ 'aria-label': 'Close' }}
-        attributes={{ header: { role: 'presentation' } }}
-      >
-        <Stack>
-          <Text size="sm">
-            Each team needs its own key and SSH access to its hosts, but no owner key. A cluster leaves this
-            list with its next backup.
-          </Text>
-          {clusters.map((cluster) => (
-            <ClusterRenewal key={cluster} store={store!} cluster={cluster} />
-          ))}
-        </Stack>
-      </Modal>
+      {isOpen && (
+        <Dialog title="Renew keys" onClose={() => setOpen(false)}>
+          <Stack>
+            <Text size="sm">
+              Each team needs its own key and SSH access to its hosts, but no owner key. A cluster leaves this
+              list with its next backup.
+            </Text>
+            {clusters.map((cluster) => (
+              <ClusterRenewal key={cluster} store={store!} cluster={cluster} />
+            ))}
+          </Stack>
+        </Dialog>
+      )}
     </>
   );
 }

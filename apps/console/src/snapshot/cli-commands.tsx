@@ -2,7 +2,9 @@ import { bodyOf, type components, type paths } from '@etcd-kloset/client';
 import { Stack, Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
+import { useHasRole, useIsLimitedToClusters } from '../api/session.ts';
 import { Command } from '../ui/command.tsx';
+import { CommandNeeds } from '../ui/command-needs.tsx';
 import { QueryResult } from '../ui/query-result.tsx';
 import { type RestorePoint, useStorePermissions } from './restore-point.ts';
 
@@ -17,6 +19,7 @@ const TITLES: Record<CommandName, string> = {
   versions: 'List the versions of the key in this snapshot',
   history: 'List the versions of the key in all snapshots',
   diff: 'Compare',
+  changes: 'List the recent changes, and revert one',
 };
 
 interface CliCommandsProps {
@@ -29,6 +32,9 @@ interface CliCommandsProps {
 export function CliCommands({ point, commandNames, query }: CliCommandsProps) {
   const { id, cluster, store, atRevision: revision } = point;
   const { hasOwnerKey } = useStorePermissions(point);
+  const [isTeam, isOperator] = [useIsLimitedToClusters(), useHasRole('operator')];
+  // A team's viewer can run none of the commands, and may not learn the address of the store.
+  const showsCommands = isOperator || !isTeam;
   const commandsQuery = useQuery({
     queryKey: ['snapshot', id, 'commands', cluster, store, revision, query],
     queryFn: () =>
@@ -37,18 +43,21 @@ export function CliCommands({ point, commandNames, query }: CliCommandsProps) {
           params: { path: { snapshot: id }, query: { cluster, store, revision, ...query } },
         }),
       ),
+    enabled: showsCommands,
     staleTime: Infinity,
   });
+  const reason = hasOwnerKey
+    ? 'Reading backed-up data needs the reader role.'
+    : 'The API does not have this store’s owner key, so it cannot decrypt the data.';
+  if (!showsCommands) return <Text size="sm">{reason} Ask the platform team.</Text>;
   return (
-    <Stack gap="sm">
-      <Text size="sm" c="dimmed" maw="42rem">
-        {hasOwnerKey
-          ? 'Reading backed-up data needs the reader role. If you have the store’s owner key, use the command line instead:'
-          : 'The API does not have this store’s owner key, so it cannot decrypt the data. Use the command line with that key:'}
-      </Text>
-      <QueryResult query={commandsQuery}>
-        {({ commands: commandTexts }) =>
-          commandNames.map((name) => {
+    <QueryResult query={commandsQuery}>
+      {({ commands: commandTexts }) => (
+        <Stack gap="sm">
+          <Text size="sm" c="dimmed" maw="42rem">
+            {reason} <CommandNeeds command={commandTexts.levels ?? ''} />
+          </Text>
+          {commandNames.map((name) => {
             const text = commandTexts[name];
             return (
               text !== undefined && (
@@ -60,9 +69,9 @@ export function CliCommands({ point, commandNames, query }: CliCommandsProps) {
                 </div>
               )
             );
-          })
-        }
-      </QueryResult>
-    </Stack>
+          })}
+        </Stack>
+      )}
+    </QueryResult>
   );
 }

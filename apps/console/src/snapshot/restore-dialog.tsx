@@ -1,9 +1,11 @@
 import { bodyOf, type components } from '@etcd-kloset/client';
-import { ActionBar, Button, Modal, Stack, Switch, Text, Group } from '@mantine/core';
+import { ActionBar, Button, Stack, Switch, Text, Group } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { api } from '../api/client.ts';
 import { Command } from '../ui/command.tsx';
+import { CommandNeeds } from '../ui/command-needs.tsx';
+import { Dialog } from '../ui/dialog.tsx';
 import { Finding } from '../ui/finding.tsx';
 import { formatCount, formatCountWithNoun } from '../ui/format.ts';
 import { InlineCode } from '../ui/inline-code.tsx';
@@ -74,14 +76,20 @@ export function RestoreDialog({ sources, withSecrets = false, omissionNote, onCl
   const { included, leftOut = [] } = manifestQuery.data ?? {};
   const hasOnlyPlainKeys = included?.length === 0 && leftOut.every(({ resource }) => resource === undefined);
   return (
-    <Modal
-      opened
-      onClose={onClose}
-      size="xl"
+    <Dialog
       title={hasOnlyPlainKeys ? 'Restore keys' : 'Restore objects'}
-      closeButtonProps={{ 'aria-label': 'Close' }}
-      // Without this role, assistive technology would take the dialog's header for the page's banner.
-      attributes={{ header: { role: 'presentation' } }}
+      onClose={onClose}
+      action={
+        included !== undefined &&
+        included.length > 0 && (
+          <Button
+            data-autofocus
+            onClick={() => downloadFile(manifestQuery.data!.yaml, manifestQuery.data!.file)}
+          >
+            Download {formatCountWithNoun(included.length, 'object')}
+          </Button>
+        )
+      }
     >
       <Stack gap="md">
         <Group gap="lg" align="start" display={hasOnlyPlainKeys ? 'none' : undefined}>
@@ -128,7 +136,7 @@ export function RestoreDialog({ sources, withSecrets = false, omissionNote, onCl
           )}
         </QueryResult>
       </Stack>
-    </Modal>
+    </Dialog>
   );
 }
 
@@ -157,8 +165,8 @@ function PlainKeys({ manifest: { leftOut, writeBack } }: { readonly manifest: Ma
   return (
     <Stack gap="xs">
       <Text size="sm">
-        To restore {formatCountWithNoun(keys.length, 'key')}, run this on your workstation, with the owner
-        key. It shows a plan, and takes a backup before it writes.
+        This command restores {formatCountWithNoun(keys.length, 'key')}. It shows a plan, and takes a backup
+        before it writes. <CommandNeeds command={writeBack[0]!} />
       </Text>
       <Command text={writeBack.join('\n')} label="Write back" />
       <Text size="sm" c="dimmed">
@@ -170,7 +178,7 @@ function PlainKeys({ manifest: { leftOut, writeBack } }: { readonly manifest: Ma
 }
 
 function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
-  const { yaml, included, leftOut, remarks, file: downloadFileName, commands } = manifest;
+  const { yaml, included, leftOut, remarks, commands } = manifest;
   return (
     <>
       <Finding
@@ -220,11 +228,6 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
       })}
       {included.length > 0 && (
         <>
-          <Group>
-            <Button data-autofocus onClick={() => downloadFile(yaml, downloadFileName)}>
-              Download {formatCountWithNoun(included.length, 'object')}
-            </Button>
-          </Group>
           {commands.freeVolumes.length > 0 && (
             <>
               <Text size="sm" mb={-10}>

@@ -4,7 +4,8 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
 import { useStartDrill, usePinSnapshot } from '../ui/actions.ts';
 import { api, API_URL } from '../api/client.ts';
-import { useHasRole } from '../api/session.ts';
+import { useCanOrder } from '../api/session.ts';
+import { useCanDrill } from '../jobs/pipeline-queries.ts';
 import { useMutationWithNotification } from '../ui/use-action.ts';
 import { thawQuery } from './cold-storage.tsx';
 import {
@@ -18,7 +19,7 @@ import { formatKeepReasons } from './retention-text.ts';
 /** The actions that the user's roles allow on a snapshot, and its retention status. */
 export function SnapshotActions({ record }: { readonly record: SnapshotRecord }) {
   const { id, cluster, store } = record;
-  const [canOperate, canUnpin] = [useHasRole('operator'), useHasRole('admin')];
+  const [canDrill, canPin, canUnpin] = [useCanDrill(), useCanOrder('operator'), useCanOrder('admin')];
   const { canDownload } = useStorePermissions(record);
   const retrievalStatusQuery = useQuery({ ...thawQuery(record), enabled: canDownload });
   const retentionDecisionQuery = useQuery({
@@ -62,7 +63,7 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
           Download for etcdutl
         </Button>
       )}
-      {canOperate && latestSnapshotQuery.data?.items[0]?.id === id && (
+      {canDrill && latestSnapshotQuery.data?.items[0]?.id === id && (
         <Button
           variant="default"
           loading={startDrillMutation.isPending}
@@ -71,7 +72,7 @@ export function SnapshotActions({ record }: { readonly record: SnapshotRecord })
           Run drill
         </Button>
       )}
-      {canOperate && !isPinned && (
+      {canPin && !isPinned && (
         <Button variant="default" loading={pinMutation.isPending} onClick={() => pinMutation.mutate(record)}>
           Pin
         </Button>

@@ -134,8 +134,8 @@ function SnapshotFacts({ record }: { readonly record: SnapshotRecord }) {
         </Title>
         {attachments.length === 0 ? (
           <Text size="sm" c="dimmed">
-            None. Use <code>--attach-preset</code> to back up the certificates and manifests that a new host
-            needs.
+            None. Only a backup on a control-plane host, or a cluster’s attachments, can add the certificates
+            and manifests that a new host needs.
           </Text>
         ) : (
           <Table verticalSpacing={2}>
