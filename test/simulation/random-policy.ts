@@ -7,8 +7,11 @@ import { type Random } from './runtime/random.ts';
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
-/** The compiler asks for each new setting. The limits of monitoring allow for a follower that runs only during the writes. */
-const DURATION_HOURS: Readonly<Record<DurationName, readonly number[]>> = {
+/**
+ * The compiler asks for each new setting. The limits of monitoring allow for a follower that runs only during the writes. The
+ * simulation retires no cluster.
+ */
+const DURATION_HOURS: Readonly<Record<Exclude<DurationName, 'keepRetiredForMs'>, readonly number[]>> = {
   snapshotIntervalMs: [12, 24],
   // With maintenance two hours after a backup, these windows begin a few minutes before the writes that precede one.
   recoveryWindowMs: [26.25, 50.25, 98.25, 218.25],

@@ -5,6 +5,7 @@ import {
   toConfiguredOverrides,
   type Principal,
   type RegisteredCluster,
+  resolveTargetPolicy,
 } from '@etcd-kloset/platform';
 import { describePolicy, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { Inject, Injectable } from '@nestjs/common';
@@ -94,6 +95,12 @@ export class ClusterViewService {
         toConfiguredOverrides(this.boot.config, cluster.store, cluster, { policy: reading.stored.policy }),
       ).policy;
     const { rpoMs } = evidence.policy;
+    const { keepRetiredForMs } = resolveTargetPolicy(
+      this.boot.config,
+      cluster.store,
+      undefined,
+      reading?.stored ?? {},
+    );
     const [nextRun] = listNextRuns(cluster, now, 1);
     const lastFailure = await this.#readFailureSinceLastSnapshot(cluster, newest);
     const findAccess = (store: string | undefined): CommandAccess =>
@@ -104,6 +111,8 @@ export class ClusterViewService {
       ),
       rpoSeconds: rpoMs && Math.ceil(rpoMs / 1000),
       policy: policy && describePolicy(policy).map(([setting, value]) => ({ setting, value })),
+      keepRetiredForSeconds: keepRetiredForMs && Math.ceil(keepRetiredForMs / 1000),
+      backupsExpireAt: evidence.backupsExpireAt,
       verifiedUpTo,
       protectedUntil,
       newest: describeNewestSnapshot(newest, now),

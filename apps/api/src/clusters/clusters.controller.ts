@@ -75,8 +75,8 @@ export class ClustersController {
     @Input() { params, headers }: InputOf<typeof routes.deleteCluster>,
     @Caller() caller: Principal,
   ): Promise<Answer<undefined>> {
-    await this.clusters.remove(caller, params.cluster, parseEtag(headers['if-match']));
-    return noContentResponse();
+    const expiresAt = await this.clusters.remove(caller, params.cluster, parseEtag(headers['if-match']));
+    return { ...noContentResponse(), headers: { 'Backups-Expire-At': expiresAt?.toISOString() ?? 'never' } };
   }
 
   @Operation(routes.probeCluster)

@@ -12,6 +12,7 @@ import {
   type RegisteredCluster,
   toEditableDefinition,
   maySeeCluster,
+  resolveTargetPolicy,
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
@@ -43,6 +44,7 @@ import { AccessLogService } from '../audit/access-log.service.ts';
 import { noteAccess, noteUsedBackup } from '../request-access.ts';
 import { describeDefinitionChange } from './describe-change.ts';
 import { hash } from 'node:crypto';
+import { findExpiryTime } from '@etcd-kloset/retention';
 
 /** All replicas see a changed file within this time. */
 const RELOAD_SPREAD_MS = 10 * 60_000;
@@ -187,8 +189,16 @@ export class ClustersService {
     return (await this.save(caller, definition, expectedVersion ?? existingCluster.version)).view;
   }
 
-  /** Retires a cluster, which removes its definition and ends its alerts. Its backups are kept. */
-  async remove(principal: Principal, name: string, expectedVersion: number | undefined): Promise<void> {
+  /**
+   * Retires a cluster, which removes its definition and ends its alerts.
+   *
+   * @returns when its backups expire, or undefined if they stay
+   */
+  async remove(
+    principal: Principal,
+    name: string,
+    expectedVersion: number | undefined,
+  ): Promise<Date | undefined> {
     const cluster = await this.clusterAccess.requireCluster(principal, name);
     if (cluster.origin !== 'discovered')
       await this.redisMonitor.runIfAvailable(() => this.boot.registry.remove(name, expectedVersion));
@@ -202,6 +212,11 @@ export class ClustersService {
     this.readings.markChanged(cluster);
     await this.readings.catchUp([cluster], STORE_SCAN_TIMEOUT_MS);
     await this.#emitChange('cluster.removed', cluster, principal.name);
+    const stored = this.readings.get(cluster).reading?.stored;
+    return findExpiryTime(
+      { expiryStartsAt: stored?.expiryStartsAt ?? new Date() },
+      resolveTargetPolicy(this.boot.config, cluster.store, undefined, stored ?? {}),
+    );
   }
 
   async listSchedules(

@@ -5,6 +5,7 @@ import { ReadingsService } from '../store-index/readings.service.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { CopiesService } from './copies.service.ts';
+import { copyRetirements } from './copy-retirements.ts';
 import { queueDueCopies } from './reconcile-copies.ts';
 import { recordCopyResults } from './record-copy-results.ts';
 import { listReplications } from './replication-targets.ts';
@@ -31,6 +32,11 @@ export class CopyTasks extends BackgroundService {
         recordCopyResults(context, from, comparisons, signal),
       ),
     );
+    const retirementLoops = replications.map((replication) =>
+      startBackgroundLoop({ name: `retirements for ${replication.to}`, log, everyMs }, (signal) =>
+        copyRetirements(context, replication, signal),
+      ),
+    );
     let unavailableStores: string[] = [];
     const loop = startBackgroundLoop({ name: 'copies', log, everyMs }, async (signal) => {
       const recoveredStores = unavailableStores.filter((store) => storeIndex.get(store)?.error === undefined);
@@ -44,6 +50,6 @@ export class CopyTasks extends BackgroundService {
         if (comparison !== undefined) comparisons.set(`${from}/${to}`, comparison);
       }
     });
-    return [loop, ...recorders];
+    return [loop, ...recorders, ...retirementLoops];
   }
 }

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { findForgottenSnapshots, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type RetentionValues } from '@etcd-kloset/kloset';
 import { type Configuration, resolveTargetPolicy } from '@etcd-kloset/platform';
-import { listDueCopies } from '@etcd-kloset/retention';
+import { haveBackupsExpired, listDueCopies } from '@etcd-kloset/retention';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
 import { type Replication, type SourceSnapshot } from './replication-targets.ts';
@@ -18,6 +18,7 @@ interface DueCopies {
   readonly targetIds: readonly string[] | undefined;
   readonly policy: RetentionValues;
   readonly isHeld: boolean;
+  readonly isExpired: boolean;
   readonly ids: ReadonlySet<string>;
 }
 
@@ -32,10 +33,12 @@ export function createDueCopyCheck(
   return ({ from, to }, { folder, snapshot }) => {
     const [source, target] = [from, to].map((store) => storeIndex.get(store)?.clustersByFolder.get(folder));
     if (target?.forgottenIds.includes(snapshot) === true) return false;
-    if (source === undefined || snapshot === source.latest?.id) return true;
+    if (source === undefined) return true;
     const definition = clusterAccess.listLastKnown().find(({ name }) => name === source.cluster);
     const { stored } = readings.get({ name: source.cluster, store: from }).reading ?? {};
     const policy = resolveTargetPolicy(config, to, definition, stored ?? {});
+    const isExpired = haveBackupsExpired(stored ?? {}, policy, new Date());
+    if (snapshot === source.latest?.id && !isExpired) return true;
     const { holds = [], policyViolations = [] } = stored?.operations ?? {};
     const isHeld = holds.length + policyViolations.length > 0;
     let due = cache.get(source.ids)?.get(to);
@@ -43,6 +46,7 @@ export function createDueCopyCheck(
       due === undefined ||
       due.targetIds !== target?.ids ||
       due.isHeld !== isHeld ||
+      due.isExpired !== isExpired ||
       !isDeepStrictEqual(due.policy, policy)
     ) {
       const ids = listDueCopies(
@@ -50,9 +54,14 @@ export function createDueCopyCheck(
         target?.ids ?? [],
         policy,
         (id) => source.newest.get(id) ?? target?.newest.get(id),
-        { pinnedIds: source.pinnedIds, hasChangeLog: stored?.changeLog !== undefined, isHeld },
+        {
+          pinnedIds: source.pinnedIds,
+          hasChangeLog: stored?.changeLog !== undefined,
+          isHeld,
+          expiryStartsAt: stored?.expiryStartsAt,
+        },
       );
-      due = { targetIds: target?.ids, policy, isHeld, ids };
+      due = { targetIds: target?.ids, policy, isHeld, isExpired, ids };
       cache.set(source.ids, new Map(cache.get(source.ids)).set(to, due));
     }
     return due.ids.has(snapshot);

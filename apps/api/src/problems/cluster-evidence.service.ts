@@ -23,6 +23,7 @@ import {
   type RegisteredCluster,
   getActiveFollowSeconds,
   getActiveSchedule,
+  resolveTargetPolicy,
 } from '@etcd-kloset/platform';
 import { mapWithYields, MINUTE_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
@@ -38,6 +39,7 @@ import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { type ClusterRecord, readClusterRecords, recordRegistration } from './cluster-records.ts';
 import { EtcdProbesService } from './etcd-probes.service.ts';
+import { findExpiryTime } from '@etcd-kloset/retention';
 
 /** The timeout for store operations, so that a store that hangs does not block a request or a round of the problem monitor. */
 export const STORE_TIMEOUT_MS = 5000;
@@ -116,6 +118,10 @@ export class ClusterEvidenceService {
         this.boot.stores.config(store).maintenance.paused && { failedTasks: [] }),
       backsItselfUp: backsItselfUp(cluster),
       isRetired: this.inventory.isRetired(cluster),
+      // The configuration applies before the maintenance worker has recorded it.
+      backupsExpireAt:
+        stored.expiryStartsAt &&
+        findExpiryTime(stored, resolveTargetPolicy(this.boot.config, store, cluster, stored))?.toISOString(),
       droppedAt: this.inventory.findDropTime(cluster),
       // One problem of the services reports their old key for all clusters.
       needsNewerKey: false,

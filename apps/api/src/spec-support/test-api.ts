@@ -41,7 +41,14 @@ export interface TestApi {
 export interface TestApiOptions {
   readonly redisUrl: string;
   readonly stores: Readonly<
-    Record<string, TestStore & { readonly withOwner?: boolean; readonly replicateTo?: string[] }>
+    Record<
+      string,
+      TestStore & {
+        readonly withOwner?: boolean;
+        readonly replicateTo?: string[];
+        readonly keepRetiredFor?: string;
+      }
+    >
   >;
   /** Additional configuration. */
   readonly config?: ConfigurationInput;
@@ -61,13 +68,14 @@ export async function startTestApi(options: TestApiOptions): Promise<TestApi> {
     redis: { url: redisUrl, allowNoPersistence: true },
     stores: Object.fromEntries(
       Object.entries(stores).map(
-        ([name, { url, writerKeyFile, identityFile, replicateTo, withOwner = true }]) => [
+        ([name, { url, writerKeyFile, identityFile, replicateTo, keepRetiredFor, withOwner = true }]) => [
           name,
           {
             url,
             writerKeyFile,
             ...(withOwner ? { identityFile } : {}),
             ...(replicateTo === undefined ? {} : { replicateTo }),
+            maintenance: { keepRetiredFor },
           },
         ],
       ),

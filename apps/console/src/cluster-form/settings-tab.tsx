@@ -178,12 +178,17 @@ function SuspendCluster({ cluster }: { readonly cluster: Cluster }) {
 function RetireCluster({ cluster }: { readonly cluster: Cluster }) {
   const { name } = cluster;
   const [isConfirming, setConfirming] = useState(false);
+  const { keepRetiredForSeconds } = cluster.status;
+  const backupsText =
+    keepRetiredForSeconds === undefined
+      ? 'Its snapshots remain in the store, subject to the retention rules.'
+      : `Its backups expire after ${formatDuration(keepRetiredForSeconds)}, unless they are pinned or held.`;
   const retireMutation = useMutationWithNotification(
     async () => {
       await bodyOf(api.DELETE('/v1/clusters/{cluster}', { params: { path: { cluster: name } } }));
       navigate('/');
     },
-    () => 'The cluster is retired. Its snapshots remain in the store.',
+    () => `The cluster is retired. ${backupsText}`,
   );
   return (
     <Stack gap="xs" maw={920} component="section" aria-label="Retire cluster">
@@ -192,7 +197,7 @@ function RetireCluster({ cluster }: { readonly cluster: Cluster }) {
         {backsItselfUp(cluster)
           ? 'Its alerts end. Stop the backups in the cluster first, because its next backup makes it active again.'
           : 'Backups and alerts stop, and the cluster’s stored credentials are no longer used.'}{' '}
-        Existing snapshots stay in the store, subject to the retention rules.
+        {backupsText}
       </Text>
       <Group gap="xs">
         {isConfirming ? (

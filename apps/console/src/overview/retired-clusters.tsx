@@ -20,23 +20,30 @@ export function RetiredClusters() {
       ),
     refetchInterval: 60_000,
   });
-  const clusters = data.flatMap(({ name, store, status: { newest } }) =>
-    newest ? { name, store, newest } : [],
+  const clusters = data.flatMap(({ name, store, status: { newest, backupsExpireAt } }) =>
+    newest ? { name, store, newest, backupsExpireAt } : [],
   );
   if (clusters.length === 0) return undefined;
   return (
     <details className="small">
       <summary>{formatCountWithNoun(clusters.length, 'retired cluster')}</summary>
       <Text size="sm" c="dimmed" mt="xs">
-        A retired cluster keeps its backups and raises no alerts. Its next backup makes it active again.
+        A retired cluster raises no alerts. Its next backup makes it active again.
       </Text>
       <ul>
-        {clusters.map(({ name, store, newest }) => (
+        {clusters.map(({ name, store, newest, backupsExpireAt }) => (
           <li key={name} className="long">
             <Link href={buildRestorePagePath({ id: 'latest', cluster: name }, 'now')} className="link">
               {escapeInvisibleCharacters(name)}
             </Link>
-            , last backed up to {store} <RelativeTime time={newest.time} />
+            , last backed up to {store} <RelativeTime time={newest.time} />.{' '}
+            {backupsExpireAt === undefined ? (
+              'Its backups stay.'
+            ) : (
+              <>
+                Its backups expire <RelativeTime time={backupsExpireAt} />.
+              </>
+            )}
           </li>
         ))}
       </ul>

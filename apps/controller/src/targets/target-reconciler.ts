@@ -308,13 +308,14 @@ export class TargetReconciler {
       ({ name }) => !declared.has(name),
     );
     await forEachConcurrently(undeclaredClusters, CONCURRENCY, async (view) => {
+      const { keepRetiredForSeconds } = view.status;
       try {
         if (await unregisterClusterIfTargetGone(api, management, view))
           log.info(
-            'A BackupTarget was deleted. Its cluster was unregistered, and its existing backups are kept.',
-            {
-              cluster: view.name,
-            },
+            keepRetiredForSeconds === undefined
+              ? 'A BackupTarget was deleted. Its cluster was unregistered, and its existing backups are kept.'
+              : 'A BackupTarget was deleted. Its cluster was unregistered, and its existing backups will expire.',
+            { cluster: view.name, keepRetiredForSeconds },
           );
       } catch (error) {
         failures.push(error);

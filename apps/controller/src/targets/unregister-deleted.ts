@@ -6,8 +6,8 @@ import { buildResourcePath } from '../resources/api-group.ts';
 import { DECLARED_IN, parseClusterName } from './cluster-declaration.ts';
 
 /**
- * Unregisters a cluster from the API if its BackupTarget was deleted. Scheduled backups stop, and existing
- * backups are kept.
+ * Unregisters a cluster from the API if its BackupTarget was deleted. Scheduled backups stop, and the store's
+ * settings decide whether the existing ones expire.
  * @returns whether the cluster was unregistered
  */
 export async function unregisterClusterIfTargetGone(

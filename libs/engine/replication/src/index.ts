@@ -1,5 +1,6 @@
 export { copyChangeLog } from './copy-change-log.ts';
 export { copyPlannedSnapshots } from './copy-planned-snapshots.ts';
+export { copyClusterConfigObjects } from './copy-record.ts';
 export { copySnapshot } from './copy-snapshot.ts';
 export { copyKeyFiles, createStoreWithCopiedKeys, haveSameKeys, type StoreLike } from './key-files.ts';
 export { type CopyPlan, type FailedCopy, planCopy, rethrowUnlessSnapshotError } from './plan-copy.ts';

@@ -2,6 +2,7 @@
 import {
   foldLayers,
   KEEP_ALL,
+  type ProtectionPolicy,
   resolveLayers,
   type RetentionRules,
   type StoredPolicy,
@@ -9,10 +10,13 @@ import {
 import { type RetentionPolicy } from './history.ts';
 
 /** @param time counts only the entries that had reached this store by then. Default: all */
-export function findOwnerRulesAt({ history }: StoredPolicy, time?: Date): RetentionRules | undefined {
-  const { owner } = resolveLayers(
-    foldLayers(history.filter((entry) => time === undefined || entry.storedAt <= time)),
-  ).layers;
+export function findOwnerPolicyAt({ history }: StoredPolicy, time?: Date): ProtectionPolicy | undefined {
+  return resolveLayers(foldLayers(history.filter((entry) => time === undefined || entry.storedAt <= time)))
+    .layers.owner;
+}
+
+export function findOwnerRulesAt(stored: StoredPolicy, time?: Date): RetentionRules | undefined {
+  const owner = findOwnerPolicyAt(stored, time);
   return owner && (owner.retention ?? KEEP_ALL);
 }
 

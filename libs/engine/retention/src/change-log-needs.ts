@@ -21,16 +21,21 @@ interface RecoveryWindow {
  * A mass deletion extends the current window until its own hold ends, because the detection must find it again. That includes
  * the minutes that the detection reads before it. A window of zero asks to delete the whole change log.
  */
-export function findWindowStart(
-  { massDeletionTimes }: History,
-  { recoveryWindowMs, massDeletion }: RetentionPolicy,
+export function findWindowStart({ massDeletionTimes }: History, policy: RetentionPolicy, now: Date): number {
+  if (policy.recoveryWindowMs === 0) return Infinity;
+  const deletionsMs = listHeldDeletions(massDeletionTimes, policy, now).map(
+    (time) => +time - MASS_DELETION_LOOKBACK_MS,
+  );
+  return Math.min(+now - policy.recoveryWindowMs, ...deletionsMs);
+}
+
+/** Returns the times of the mass deletions whose hold has not ended. */
+export function listHeldDeletions(
+  times: readonly Date[],
+  { massDeletion }: RetentionPolicy,
   now: Date,
-): number {
-  if (recoveryWindowMs === 0) return Infinity;
-  const deletionsMs = massDeletionTimes
-    .filter((time) => +now - +time <= massDeletion.hold + MASS_DELETION_LOOKBACK_MS)
-    .map((time) => +time - MASS_DELETION_LOOKBACK_MS);
-  return Math.min(+now - recoveryWindowMs, ...deletionsMs);
+): Date[] {
+  return times.filter((time) => +now - +time <= massDeletion.hold + MASS_DELETION_LOOKBACK_MS);
 }
 
 /**
@@ -80,6 +85,8 @@ export function findChangeLogNeeds(
       endMs: window.endMs ?? Infinity,
     };
   });
+  // Without a current window, nothing is needed after the last hold.
+  periods.push({ sinceMs: Infinity, endMs: Infinity });
   const [first, ...later] = periods.sort((a, b) => (a.sinceMs < b.sinceMs ? -1 : 1));
   const gaps = [];
   let afterMs = first!.endMs;

@@ -6,6 +6,7 @@
  * - The function is pure.
  * - A `forgotten` marker does not make a snapshot unneeded. Only the state `released` does.
  * - An incident only adds to the result.
+ * - Once the backups of a retired cluster have expired, the rules, the recovery window and being the newest keep nothing.
  */
 import { type RestoreRange } from '@etcd-kloset/catalog';
 import {
@@ -17,10 +18,16 @@ import {
 } from '@etcd-kloset/kloset';
 import { DAY_MS } from '@etcd-kloset/timing';
 import { createIntervalLookup } from './applied-policy.ts';
-import { findChangeLogNeeds, findHeldWindow, findWindowStart } from './change-log-needs.ts';
+import {
+  findChangeLogNeeds,
+  findHeldWindow,
+  findWindowStart,
+  listHeldDeletions,
+} from './change-log-needs.ts';
 import { chooseSnapshotsToKeep, isVerified, type RuleName } from './choose-snapshots-to-keep.ts';
 import {
   type Decisions,
+  findExpiryTime,
   hasLabels,
   type History,
   type HistorySnapshot,
@@ -87,8 +94,10 @@ export function decideNeeded(
   const unreleased = history.snapshots.filter(({ state }) => state !== 'released');
   const listed = unreleased.filter(({ state }) => state === 'listed');
   const incidents = findIncidents(history, decisions, policy.massDeletion);
+  const isPolicyInDoubt = decisions.stored.rejected.length > 0;
+  const isExpired = !isPolicyInDoubt && haveBackupsExpired(history, policy, now);
 
-  for (const [id, reason] of listAlwaysKept(history)) keep(id, reason);
+  if (!isExpired) for (const [id, reason] of listAlwaysKept(history)) keep(id, reason);
   for (const snapshot of listed) {
     const { id } = snapshot;
     if (snapshot.hasRetiredKey === true) keep(id, 'ended-keys');
@@ -97,12 +106,12 @@ export function decideNeeded(
     if (decisions.pins.get(id)?.some(({ untilMs }) => untilMs > +now) === true) keep(id, 'pinned');
     if (decisions.awaitedIds.has(id)) keep(id, 'not-copied');
   }
-  for (const [id, reason] of listPromisedAt(now, unreleased, policy, decisions)) keep(id, reason);
+  for (const [id, reason] of listPromisedAt(now, unreleased, policy, decisions))
+    if (!isExpired || reason === 'requested') keep(id, reason);
   for (const { id } of listed.filter(
-    (each) => policy.retention === undefined || !hasLabels(each, policy.labels),
+    (each) => (policy.retention === undefined && !isExpired) || !hasLabels(each, policy.labels),
   ))
     keepUnlessKept(id, 'policy');
-  const isPolicyInDoubt = decisions.stored.rejected.length > 0;
   if (isPolicyInDoubt) for (const { id } of unreleased) keepUnlessKept(id, 'policy');
   // A cluster that got its policy before its first backup was never without one.
   const { until = new Date(0), recoveryWindowMs: earlierWindowMs = 0 } = policy.beforeFirstPolicy ?? {};
@@ -126,16 +135,23 @@ export function decideNeeded(
   }
 
   const complete = unreleased.filter(isUsable);
-  for (const { id } of selectSnapshotsForHostFiles(complete.flatMap(({ summary }) => summary ?? [])))
-    keepUnlessKept(id, 'host-files');
-  const intactId = complete.findLast((each) => isVerified(each) && !history.damagedIds.has(each.id))?.id;
+  // Any snapshot that stays may need the host files.
+  if (!isExpired || snapshots.size > 0)
+    for (const { id } of selectSnapshotsForHostFiles(complete.flatMap(({ summary }) => summary ?? [])))
+      keepUnlessKept(id, 'host-files');
+  const intactId = isExpired
+    ? undefined
+    : complete.findLast((each) => isVerified(each) && !history.damagedIds.has(each.id))?.id;
   keepUnlessKept(intactId, 'newest-proven');
 
   const recoveryWindowMs = Math.max(policy.recoveryWindowMs, isFirstPolicyNew ? earlierWindowMs : 0);
   const startMs = isPolicyInDoubt
     ? -Infinity
     : findWindowStart(history, { ...policy, recoveryWindowMs }, now);
-  const windows = [...incidents.map((each) => findHeldWindow(history, policy, each, now)), { startMs }];
+  const windows = [
+    ...incidents.map((each) => findHeldWindow(history, policy, each, now)),
+    ...(isExpired ? [] : [{ startMs }]),
+  ];
   const { baseIds, trustedIds, ...periods } = findChangeLogNeeds(
     history,
     windows,
@@ -155,7 +171,7 @@ export function decideNeeded(
     snapshots,
     changeLog: {
       ...periods,
-      arrivedSinceMs: startMs,
+      arrivedSinceMs: isExpired ? Infinity : startMs,
       orphanedBeforeMs: oldestMs === Infinity ? -Infinity : oldestMs - DAY_MS,
     },
     listRestorePoints: () => listRestorePointsWith(history, (id) => snapshots.has(id), [periods]),
@@ -163,6 +179,18 @@ export function decideNeeded(
     incidents,
     trustedIds: new Set([...trustedIds, ...(intactId === undefined ? [] : [intactId])]),
   };
+}
+
+/** Whether the period of a retired cluster has ended. The hold of a mass deletion postpones that. */
+export function haveBackupsExpired(
+  history: Pick<History, 'expiryStartsAt'> & Partial<Pick<History, 'massDeletionTimes'>>,
+  policy: RetentionPolicy,
+  now: Date,
+): boolean {
+  return (
+    +(findExpiryTime(history, policy) ?? Infinity) <= +now &&
+    listHeldDeletions(history.massDeletionTimes ?? [], policy, now).length === 0
+  );
 }
 
 function isUsable({ isIncomplete, isUnreadable, hasRetiredKey }: HistorySnapshot): boolean {

@@ -5,7 +5,7 @@ import {
   type ClusterListing,
   type RetentionValues,
 } from '@etcd-kloset/kloset';
-import { decideNeeded } from './decide-needed.ts';
+import { decideNeeded, haveBackupsExpired } from './decide-needed.ts';
 import { type Decisions, toHistoryOfIds } from './history.ts';
 import { findChangeLogStartByIds } from './base-snapshots.ts';
 import { readClusterState, readNeeded, withChangeLog, withMassDeletions } from './read-history.ts';
@@ -54,6 +54,8 @@ interface DueCopyOptions {
   readonly hasChangeLog?: boolean;
   /** Whether an incident holds restore points, which the target then needs too. */
   readonly isHeld?: boolean;
+  /** Set for a retired cluster. See `readExpiryStart`. */
+  readonly expiryStartsAt?: Date | undefined;
   readonly now?: Date;
 }
 
@@ -69,16 +71,23 @@ export function listDueCopies(
   targetIds: readonly string[],
   policy: RetentionValues,
   findSummary: (id: string) => SnapshotSummary | undefined,
-  { pinnedIds = [], hasChangeLog = false, isHeld = false, now = new Date() }: DueCopyOptions = {},
+  {
+    pinnedIds = [],
+    hasChangeLog = false,
+    isHeld = false,
+    expiryStartsAt,
+    now = new Date(),
+  }: DueCopyOptions = {},
 ): Set<string> {
   const copiedIds = new Set(targetIds);
   const missingIds = sourceIds.filter((id) => !copiedIds.has(id));
-  if (policy.retention === undefined || isHeld || missingIds.length === 0) return new Set(missingIds);
-  const history = toHistoryOfIds([...missingIds, ...targetIds], findSummary);
+  const isExpired = haveBackupsExpired({ expiryStartsAt }, policy, now);
+  if ((policy.retention === undefined && !isExpired) || isHeld || missingIds.length === 0)
+    return new Set(missingIds);
+  const history = { ...toHistoryOfIds([...missingIds, ...targetIds], findSummary), expiryStartsAt };
   const { snapshots } = decideNeeded(history, policy, NO_DECISIONS, now);
-  const firstBaseMs = hasChangeLog
-    ? findChangeLogStartByIds(sourceIds, now, policy.recoveryWindowMs)
-    : Infinity;
+  const firstBaseMs =
+    hasChangeLog && !isExpired ? findChangeLogStartByIds(sourceIds, now, policy.recoveryWindowMs) : Infinity;
   return new Set(
     missingIds.filter((id) => snapshots.has(id) || pinnedIds.includes(id) || +parseIdTime(id) >= firstBaseMs),
   );

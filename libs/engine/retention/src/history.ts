@@ -44,6 +44,8 @@ export interface History {
   readonly damagedIds: ReadonlySet<string>;
   /** When each mass deletion in the change log began. */
   readonly massDeletionTimes: readonly Date[];
+  /** Set for a retired cluster. See `readExpiryStart`. */
+  readonly expiryStartsAt?: Date | undefined;
 }
 
 export interface Decisions extends Pick<
@@ -63,6 +65,16 @@ export interface Decisions extends Pick<
 export interface RetentionPolicy extends RetentionValues {
   /** The rules apply only to the snapshots with these labels, and all others are kept. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
+}
+
+/** Returns when the backups of a retired cluster expire, apart from those that a pin, a request or a hold keeps. */
+export function findExpiryTime(
+  { expiryStartsAt }: Pick<History, 'expiryStartsAt'>,
+  { keepRetiredForMs }: Pick<RetentionPolicy, 'keepRetiredForMs'>,
+): Date | undefined {
+  return expiryStartsAt === undefined || keepRetiredForMs === undefined
+    ? undefined
+    : new Date(+expiryStartsAt + keepRetiredForMs);
 }
 
 export function hasLabels({ summary }: HistorySnapshot, labels: RetentionPolicy['labels'] = {}): boolean {

@@ -1,5 +1,5 @@
 export { isAwaited } from './awaited-copies.ts';
-export { type KeepReason } from './decide-needed.ts';
+export { haveBackupsExpired, type KeepReason } from './decide-needed.ts';
 export { listDueCopies, readSnapshotsNeededBy } from './due-copies.ts';
 export {
   applyForgetPlan,
@@ -8,6 +8,7 @@ export {
   planForget,
   reviveNeededSnapshots,
 } from './forget.ts';
+export { findExpiryTime } from './history.ts';
 export { type Incident, type Hold } from './incident.ts';
 export { type ConfirmationEffect, getConfirmationEffect } from './incidents.ts';
 export { extendLocks, summarizeObjectLocks } from './locks.ts';

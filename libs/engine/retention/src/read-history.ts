@@ -13,6 +13,7 @@ import {
   parseIdTime,
   readConfirmations,
   readDamagedDigests,
+  readExpiryStart,
   readJournalEntries,
   readMassDeletions,
   readPolicy,
@@ -184,14 +185,15 @@ async function withSummariesOfSuspects(
   }
 }
 
-/** Adds the mass deletions whose hold outlasts the recovery window. @throws StorageError */
+/** Adds the mass deletions whose hold may outlast the recovery window or the expiry. @throws StorageError */
 export async function withMassDeletions(
   state: ClusterState,
-  { massDeletion, recoveryWindowMs }: RetentionPolicy,
+  { massDeletion, recoveryWindowMs, keepRetiredForMs = Infinity }: RetentionPolicy,
   now: Date,
   signal?: AbortSignal,
 ): Promise<ClusterState> {
-  if (recoveryWindowMs === 0 || massDeletion.hold <= recoveryWindowMs) return state;
+  if (recoveryWindowMs === 0 || massDeletion.hold <= Math.min(recoveryWindowMs, keepRetiredForMs))
+    return state;
   const deletions = await readMassDeletions(
     state.cluster,
     massDeletion,
@@ -230,9 +232,17 @@ export async function readNeeded(
 ): Promise<Needed> {
   const damagedDigests = await readDamagedDigests(cluster, listing.notes, () => undefined);
   const damagedIds = new Set(history.damagedIds);
+  const expiryStartsAt =
+    policy.keepRetiredForMs === undefined ? undefined : await readExpiryStart(cluster, listing);
   const testedIds = new Set<string>();
   for (;;) {
-    const needed = decideNeeded({ ...history, damagedIds }, policy, decisions, now, minReplayLimitBytes);
+    const needed = decideNeeded(
+      { ...history, damagedIds, expiryStartsAt },
+      policy,
+      decisions,
+      now,
+      minReplayLimitBytes,
+    );
     const untestedIds = [...needed.trustedIds].filter((id) => !testedIds.has(id));
     const results = await mapConcurrently(untestedIds, READ_CONCURRENCY, (id) =>
       isSnapshotDamaged(cluster, listing, damagedDigests, id),

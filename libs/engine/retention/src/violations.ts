@@ -12,7 +12,7 @@ import {
   type StoredPolicy,
 } from '@etcd-kloset/kloset';
 import { HOUR_MS } from '@etcd-kloset/timing';
-import { findOwnerRulesAt } from './applied-policy.ts';
+import { findOwnerPolicyAt, findOwnerRulesAt } from './applied-policy.ts';
 import { chooseUndisputedSnapshots } from './choose-snapshots-to-keep.ts';
 import { type Decisions, type History, isDatedAfter } from './history.ts';
 import { type Suspicion } from './incident.ts';
@@ -161,7 +161,8 @@ function findForgetting(
       // A key can backdate an entry or a marker, but not the storage's timestamp.
       const time = new Date(Math.max(+(forgottenAt.get(id) ?? 0), +(entry?.storedAt ?? 0)));
       return { signer: 'keeper' as const, epoch: forgottenMarkers.get(id)?.epoch, ...entry, time, id };
-    });
+    })
+    .filter(({ time }) => !mayHaveExpiredAt(history, stored, time));
   const groups = Map.groupBy(suspects, ({ time }) => JSON.stringify(listRulesKnownAt(stored, time)));
   return [...groups.values()].flatMap((forgotten) => {
     const keptThen = listRulesKnownAt(stored, forgotten[0]!.time).map((rules) =>
@@ -175,6 +176,19 @@ function findForgetting(
       ? []
       : buildViolation(`forgotten/${ids[0]!}`, 'forgotten', found[0]!, describeForgetting(ids.length), ids);
   });
+}
+
+/**
+ * Whether the owner's policy let the backups of a retired cluster expire at a time. It tests only that no snapshot had arrived for
+ * the whole period, because the cluster may have returned since.
+ */
+function mayHaveExpiredAt({ snapshots }: History, stored: StoredPolicy, time: Date): boolean {
+  const { keepRetiredForMs } = findOwnerPolicyAt(stored, time) ?? {};
+  // Some stores report whole seconds.
+  return (
+    keepRetiredForMs !== undefined &&
+    !snapshots.some(({ arrived }) => arrived < time && +time - +arrived < keepRetiredForMs - 1000)
+  );
 }
 
 export function listForgottenAgainstRules(

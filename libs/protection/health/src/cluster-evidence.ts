@@ -14,6 +14,7 @@ import {
 } from './problems/evidence.ts';
 import { type StoredEvidence, resolveEvidencePolicy } from './stored-evidence.ts';
 import { type LimitName, mapLimits } from '@etcd-kloset/kloset/policy-settings';
+import { findExpiryTime } from '@etcd-kloset/retention';
 
 export interface Expectations extends Pick<HealthPolicy, 'drillRemedy' | 'registeredAt'> {
   readonly overrides?: PolicyOverrides | undefined;
@@ -77,6 +78,7 @@ export function toClusterEvidence(
         snapshot: dataLoss.lastWrite.snapshot,
       },
     },
+    backupsExpireAt: findExpiryTime(stored, policy)?.toISOString(),
     lastFailure: stored.lastFailure,
     readiness: stored.readiness,
     changeLog: stored.changeLog,

@@ -6,7 +6,7 @@ import manifest from '../package.json' with { type: 'json' };
 import { type ClusterReading } from './update-reading.ts';
 
 /** Increase this number when the fields of a reading change. */
-const READING_VERSION = 3;
+const READING_VERSION = 4;
 
 /** Another release may have other fields, so it cannot decrypt these readings. */
 const KIND = {

@@ -24,6 +24,7 @@ import {
   type ProtectionPolicy,
   readDamagedDigests,
   readEpochEnd,
+  readExpiryStart,
   readMassDeletions,
   readRetirementTime,
   readSummaryAndEpoch,
@@ -99,6 +100,8 @@ export interface StoredEvidence extends LockEvidence {
   readonly resumedAt?: string | undefined;
   /** When an administrator retired the cluster, unless it has been backed up since. */
   readonly retiredAt?: string | undefined;
+  /** Set for a retired cluster. See `readExpiryStart`. */
+  readonly expiryStartsAt?: Date | undefined;
   /** The policy that the owner has signed. The configuration of the services cannot loosen it. */
   readonly ownerPolicy?: ProtectionPolicy | undefined;
   readonly taskResults?: TaskResults | undefined;
@@ -185,6 +188,7 @@ export async function readStoredEvidence(
     restorableEvidence.newestVerified,
     [checkReport, drillReport],
   );
+  const retiredAt = await readRetirementTime(cluster, history.length > 0, newestSnapshot?.time);
   // Segments of a newer epoch look like damaged ones. Without a signed rotation, such objects are damaged or forged.
   const mayNeedNewerKey =
     unreadable.some(({ error }) => needsNewerKey(error)) ||
@@ -210,7 +214,8 @@ export async function readStoredEvidence(
     resumedAt: history
       .findLast((each, index) => !each.policy?.suspended && history[index - 1]?.policy?.suspended)
       ?.time.toISOString(),
-    retiredAt: await readRetirementTime(cluster, history.length > 0, newestSnapshot?.time),
+    retiredAt,
+    expiryStartsAt: retiredAt === undefined ? undefined : await readExpiryStart(cluster, listing),
     taskResults,
     lastFailure: await readBackupFailure(cluster, journal, newestSnapshot),
     readiness: await readReadiness(cluster, journal, now),

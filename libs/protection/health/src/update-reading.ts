@@ -228,6 +228,7 @@ async function advance(
       restorable: summary,
       verifiedUpTo: summary.revision,
       retiredAt: undefined,
+      expiryStartsAt: undefined,
       oldKeyRetiresAt: undefined,
     };
     snapshots = addKeptSnapshot(snapshots, summary, modified);

@@ -69,7 +69,7 @@ export async function readTaskSchedule(cluster: Cluster, executor: Executor): Pr
   // A writer key must not postpone, or multiply, the work that a stronger key does for its cluster.
   const policy = stored.signer === 'writer' && role !== 'writer' ? undefined : stored.policy;
   const intervals = { ...DEFAULT_POLICY, ...defaults, ...policy };
-  const hasRules = resolveClusterPolicy(cluster, stored, executor.overrides).policy.retention !== undefined;
+  const { hasRules } = resolveClusterPolicy(cluster, stored, executor.overrides);
   const ownExtensionMs = Math.min(OWN_EXTENSION_DAYS, (policy?.lock?.days ?? Infinity) / 4) * 86_400_000;
   const nowMs = await readClockMs(cluster);
   const findDelayMs = async (task: MaintenanceTask): Promise<number> => {

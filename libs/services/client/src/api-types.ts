@@ -164,7 +164,7 @@ export interface paths {
     post?: never;
     /**
      * Retire a cluster
-     * @description This removes its definition and ends its alerts. Its backups stay in the store, and can be listed and restored. If the cluster is backed up again, it is listed again.
+     * @description This removes its definition and ends its alerts. Its backups can be listed and restored. They stay, unless the store has `maintenance.keepRetiredFor`. If the cluster is backed up again, it is listed again.
      *
      *     Needs the role `admin`.
      */
@@ -2252,6 +2252,12 @@ export interface components {
     ClusterStatus: {
       /** @description True if the RPO is still met, but the next verified snapshot is late. */
       atRisk?: boolean;
+      /**
+       * Format: date-time
+       * @description When the backups of a retired cluster expire, unless they are pinned or held. Absent if they stay.
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      backupsExpireAt?: string;
       /** @description The last drill (test restore) in the cluster’s store. */
       drill?: components['schemas']['Drill'];
       /** @description The last failed backup. Missing once there is a newer snapshot. */
@@ -2259,6 +2265,8 @@ export interface components {
       /** @description The progress of continuous backup, by the services or by the cluster’s own hosts. */
       followed?: components['schemas']['FollowedUntil'];
       health: components['schemas']['ClusterHealth'];
+      /** @description How long after its retirement the backups of the cluster expire. Absent if they stay. */
+      keepRetiredForSeconds?: number;
       /** @description The last mass deletion, for 24 hours after it happened. */
       massDeletion?: components['schemas']['MassDeletion'];
       /**
@@ -8862,6 +8870,8 @@ export interface operations {
       /** @description The cluster was retired. */
       204: {
         headers: {
+          /** @description When its backups expire (RFC 3339), or `never`. */
+          'Backups-Expire-At': string;
           [name: string]: unknown;
         };
         content?: never;

@@ -160,6 +160,7 @@ export {
   listAccessibleClusterIds,
   readClusterName,
 } from './cluster/cluster-config.ts';
+export { readExpiryStart } from './cluster/expiry-start.ts';
 export {
   type Cluster,
   clusterById,

@@ -90,6 +90,13 @@ const clusterStatusSchema = z
       .array(z.object({ setting: z.string(), value: z.string() }))
       .optional()
       .meta({ description: 'The policy in the store, as `etcd-kloset policy show` prints it.' }),
+    keepRetiredForSeconds: count.optional().meta({
+      description: 'How long after its retirement the backups of the cluster expire. Absent if they stay.',
+    }),
+    backupsExpireAt: time.optional().meta({
+      description:
+        'When the backups of a retired cluster expire, unless they are pinned or held. Absent if they stay.',
+    }),
     verifiedUpTo: revision
       .optional()
       .meta({ description: "The newest revision that was verified against etcd's hashes." }),
@@ -392,12 +399,22 @@ export const deleteCluster = defineRoute({
   tag,
   summary: 'Retire a cluster',
   description:
-    'This removes its definition and ends its alerts. Its backups stay in the store, and can be listed and restored. If the cluster is backed up again, it is listed again.',
+    'This removes its definition and ends its alerts. Its backups can be listed and restored. They stay, unless the store has `maintenance.keepRetiredFor`. If the cluster is backed up again, it is listed again.',
   role: 'admin',
   audit: [{ action: 'cluster', detail: 'removed' }],
   params: clusterParams,
   headers: z.object({ 'if-match': ifMatch }),
-  answers: { 204: { description: 'The cluster was retired.' } },
+  answers: {
+    204: {
+      description: 'The cluster was retired.',
+      headers: {
+        'Backups-Expire-At': {
+          description: 'When its backups expire (RFC 3339), or `never`.',
+          schema: z.string(),
+        },
+      },
+    },
+  },
   problems: [
     'cluster.unknown',
     'cluster.in-configuration',

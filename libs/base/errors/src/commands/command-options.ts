@@ -154,7 +154,7 @@ export interface CommandOptions {
     & Lists<'keyFile' | 'passphraseFile'>;
   'policy set':
     & Flags<'cache' | 'json' | 'quiet' | 'yes' | 'reset' | 'replica' | 'delegate'>
-    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'maxAge' | 'backupInterval' | 'keepChangeLog' | 'maxKeepFor' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill'>
+    & Values<'store' | 'retryTimeout' | 'cluster' | 'cacheDir' | 'keyCommand' | 'storeId' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'maxAge' | 'backupInterval' | 'keepChangeLog' | 'maxKeepFor' | 'keepRetiredFor' | 'warnAge' | 'maxLag' | 'requireDrill' | 'warnDrill'>
     & Lists<'keyFile' | 'passphraseFile' | 'ignoreNamespace' | 'ignorePrefix'>;
   'policy reverse':
     & Flags<'cache' | 'json' | 'quiet' | 'yes'>

@@ -44,8 +44,10 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly name: string;
   readonly store: string;
   readonly policy: HealthPolicy;
-  /** A retired cluster keeps its backups, but has no problems. */
+  /** A retired cluster has no problems. */
   readonly isRetired?: boolean | undefined;
+  /** When the backups of a retired cluster expire. Undefined if they stay. */
+  readonly backupsExpireAt?: string | undefined;
   /** The cluster's backups do not depend on the services, so an outage of the services does not affect them. */
   readonly backsItselfUp?: boolean | undefined;
   /** When the cluster disappeared from the services' configuration file, unless it has been backed up since. */

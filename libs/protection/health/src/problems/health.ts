@@ -1,4 +1,5 @@
 /* The views of the problem list that other components show: the health of one cluster, and the samples of a metric. */
+import { formatTime } from '@etcd-kloset/errors';
 import { formatDuration } from '@etcd-kloset/timing';
 import { type ClusterEvidence } from './evidence.ts';
 import { PROBLEM_KINDS, type ProblemCode, SEVERITIES, type Severity } from './problem-kinds.ts';
@@ -27,12 +28,15 @@ export interface Health {
 
 export function assessHealth(
   list: ProblemList,
-  { name, backups, policy, isRetired }: ClusterEvidence,
+  { name, backups, policy, isRetired, backupsExpireAt }: ClusterEvidence,
 ): Health {
   if (isRetired === true)
     return {
       status: 'retired',
-      summary: 'The cluster is retired. Its backups are kept, and it raises no alerts.',
+      summary:
+        backupsExpireAt === undefined
+          ? 'The cluster is retired. Its backups are kept, and it raises no alerts.'
+          : `The cluster is retired, and raises no alerts. Its backups expire at ${formatTime(backupsExpireAt)}, unless they are pinned or held.`,
       problems: [],
       warnings: [],
     };

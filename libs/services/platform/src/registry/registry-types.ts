@@ -91,7 +91,7 @@ export interface ClusterRegistry {
    *   `cluster.unknown`, `cluster.other-store`, `store.unknown`, `definitions.no-key`; what opening the store throws
    */
   save(definition: ClusterRequest, expected?: Expected, author?: Author): Promise<RegisteredCluster>;
-  /** Removes a registered cluster's definition. The cluster's backups stay in the store. @throws as {@link save} */
+  /** Removes a registered cluster's definition, and deletes none of its backups. @throws as {@link save} */
   remove(name: string, expected?: number): Promise<void>;
   /**
    * The labels that a removed cluster last had. They are known only if this process removed the cluster or has read its

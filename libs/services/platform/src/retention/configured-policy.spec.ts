@@ -1,4 +1,5 @@
 import {
+  type Cluster,
   clusterByName,
   createCredentialRing,
   DEFAULT_SETUP_POLICY,
@@ -51,6 +52,53 @@ async function createCluster() {
     },
   };
 }
+
+describe('the expiry of retired clusters', () => {
+  const DAYS_30 = 30 * 86_400_000;
+  const expiring = {
+    ...config,
+    stores: {
+      ...config.stores,
+      main: {
+        ...config.stores['main']!,
+        maintenance: { ...config.stores['main']!.maintenance, keepRetiredFor: DAYS_30 },
+      },
+    },
+  };
+
+  async function recordAndRead(
+    cluster: Cluster,
+    definition: ClusterDefinition | undefined,
+    given: typeof config = expiring,
+  ): Promise<number | undefined> {
+    await recordConfiguredPolicy({ ...context, config: given }, 'main', cluster, definition);
+    return (await readPolicy(cluster)).policy?.keepRetiredForMs;
+  }
+
+  it('applies only without a definition, and follows the setting of the store', async () => {
+    const { worker } = await createCluster();
+    expect(await recordAndRead(worker, undefined)).toBeUndefined();
+    expect(await recordAndRead(worker, prod)).toBeUndefined();
+    expect(await recordAndRead(worker, undefined)).toBe(DAYS_30);
+    expect((await readPolicy(worker)).policy?.retention).toMatchObject({ daily: 9 });
+    expect(await recordAndRead(worker, prod)).toBeUndefined();
+    expect(await recordAndRead(worker, undefined)).toBe(DAYS_30);
+    expect(await recordAndRead(worker, undefined, config)).toBeUndefined();
+  });
+
+  it("ignores a writer key's period, and is never shorter than the owner's", async () => {
+    const { owner, worker, writer } = await createCluster();
+    await recordPolicy(writer, { ...DEFAULT_SETUP_POLICY, keepRetiredForMs: 1 });
+    expect(await recordAndRead(writer, undefined)).toBeUndefined();
+    expect(await recordAndRead(worker, undefined)).toBe(DAYS_30);
+    const periods = [];
+    for (const keepRetiredForMs of [undefined, 1, 2 * DAYS_30]) {
+      await recordPolicy(owner, { ...DEFAULT_SETUP_POLICY, keepRetiredForMs });
+      periods.push(await recordAndRead(worker, undefined));
+    }
+    expect(periods).toEqual([undefined, DAYS_30, 2 * DAYS_30]);
+  });
+});
 
 describe('the services', () => {
   it('keep all snapshots of an unknown cluster, until its hosts record a policy', async () => {

@@ -48,6 +48,9 @@ function buildConfiguredPolicy(
     followIntervalMs: followSeconds && followSeconds * 1000,
     retention: selectRetentionRules(config, store, definition),
     ...toPolicyDurations(maintenance),
+    // A cluster that is defined again is in use, even if it cannot be backed up and the store still shows its retirement.
+    keepRetiredForMs:
+      definition === undefined || definition.origin === 'discovered' ? maintenance.keepRetiredFor : undefined,
     massDeletion,
   };
 }
@@ -69,7 +72,16 @@ function isConfigured(
   return !backsItselfUp(definition) && policy?.managedBy !== 'setup';
 }
 
-/** Returns the rules that the configuration adds to a policy that the cluster's hosts or a user have recorded. */
+/** Returns the recorded policy without the rules that the configuration has added. */
+function withoutStoreRules({
+  policy,
+  layers = {},
+  history,
+}: Pick<StoredPolicy, 'policy'> & Partial<StoredPolicy>): Pick<StoredPolicy, 'policy' | 'layers'> {
+  return history === undefined ? { policy, layers } : resolveLayers(foldLayers(history));
+}
+
+/** Returns the rules that the configuration adds to a policy that it does not record itself, or no longer does. */
 function selectStoreRules(
   config: Stores,
   store: string,
@@ -81,9 +93,19 @@ function selectStoreRules(
   const isTarget =
     stored.isReplica !== true &&
     Object.values(config.stores).some(({ replicateTo }) => replicateTo.includes(store));
-  if (stored.signer !== 'writer' && !isTarget && definition?.retention === undefined) return undefined;
-  const { retention, recoveryWindowMs } = buildConfiguredPolicy(config, store, definition);
-  return { ...DEFAULT_POLICY, retention, recoveryWindowMs };
+  const addsRetention = stored.signer === 'writer' || isTarget || definition?.retention !== undefined;
+  const recorded = withoutStoreRules(stored);
+  const configured = buildConfiguredPolicy(config, store, definition);
+  const { retention, recoveryWindowMs } = addsRetention ? configured : recorded.policy!;
+  const rules = {
+    ...DEFAULT_POLICY,
+    retention,
+    recoveryWindowMs,
+    keepRetiredForMs: configured.keepRetiredForMs,
+  };
+  const changesExpiry =
+    withStoreRules(recorded, rules)!.keepRetiredForMs !== recorded.policy!.keepRetiredForMs;
+  return addsRetention || changesExpiry ? rules : undefined;
 }
 
 /**
@@ -104,20 +126,20 @@ export function toConfiguredOverrides(
       definition === undefined ||
       (definition.retention === undefined &&
         (definition.origin === 'discovered' || isOnlyLabelled(definition)));
-    return { configuration: isUnreviewed ? { ...configured, retention: undefined } : configured };
+    return {
+      configuration: isUnreviewed
+        ? { ...configured, retention: undefined, keepRetiredForMs: undefined }
+        : configured,
+    };
   }
-  const recorded =
-    stored.history === undefined
-      ? { policy: stored.policy, layers: stored.layers ?? {} }
-      : resolveLayers(foldLayers(stored.history));
-  const { retention, recoveryWindowMs } = withStoreRules(
-    recorded,
+  const { retention, recoveryWindowMs, keepRetiredForMs } = withStoreRules(
+    withoutStoreRules(stored),
     selectStoreRules(config, store, definition, stored),
   )!;
-  return { configuration: { retention, recoveryWindowMs } };
+  return { configuration: { retention, recoveryWindowMs, keepRetiredForMs } };
 }
 
-/** Returns what a replication target keeps of a cluster, once it has received the policy that is stored in the source. */
+/** Returns what a store keeps of a cluster once it has this policy. A replication target receives that of the source. */
 export function resolveTargetPolicy(
   config: Stores,
   target: string,

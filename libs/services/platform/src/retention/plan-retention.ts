@@ -1,6 +1,9 @@
 import {
   type Cluster,
+  KEEP_ALL,
+  listClusterObjects,
   listIds,
+  readExpiryStart,
   type RetentionRules,
   readPolicy,
   snapshotRecordName,
@@ -48,8 +51,8 @@ export async function planRetention(
 ): Promise<PlannedRetention | undefined> {
   const stored = await readPolicy(cluster);
   const overrides = toConfiguredOverrides(context.config, store, definition, stored);
-  const rules = resolveClusterPolicy(cluster, stored, overrides).policy.retention;
-  if (rules === undefined) return undefined;
+  const { policy, hasRules } = resolveClusterPolicy(cluster, stored, overrides);
+  if (!hasRules) return undefined;
 
   const plan = await planForget(cluster, {
     overrides,
@@ -70,7 +73,7 @@ export async function planRetention(
             ),
     signal,
   });
-  return { rules, plan };
+  return { rules: policy.retention ?? KEEP_ALL, plan };
 }
 
 /** The expiring snapshots that a replication target still needs. One that the target's own policy would remove is not waited for. */
@@ -86,11 +89,20 @@ async function findSnapshotsAwaitingReplication(
 ): Promise<ReadonlySet<string>> {
   const awaitedIds = new Set<string>();
   for (const target of config.stores[store]!.replicateTo) {
+    const targetPolicy = resolveTargetPolicy(config, target, definition, {
+      policy,
+      ownerPolicy: layers.owner,
+    });
+    const expiryStartsAt =
+      targetPolicy.keepRetiredForMs === undefined
+        ? undefined
+        : await readExpiryStart(cluster, await listClusterObjects(cluster, signal));
     const dueIds = listDueCopies(
       [...summaries.keys()],
       await listIds(await stores.openWithoutKey(target), snapshotRecordName(cluster.id, ''), signal),
-      resolveTargetPolicy(config, target, definition, { policy, ownerPolicy: layers.owner }),
+      targetPolicy,
       (id) => summaries.get(id),
+      { expiryStartsAt },
     );
     for (const id of expiringIds) if (dueIds.has(id)) awaitedIds.add(id);
   }

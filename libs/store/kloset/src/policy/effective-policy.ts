@@ -41,7 +41,12 @@ export type PolicySource = KeyRole | 'default' | 'configuration' | 'variable' | 
 /** The values that decide what is kept. Without `retention`, only the `forgotten` markers decide about snapshots. */
 export type RetentionValues = Pick<
   ProtectionPolicy,
-  'retention' | 'recoveryWindowMs' | 'snapshotIntervalMs' | 'maxKeepForMs' | 'massDeletion'
+  | 'retention'
+  | 'recoveryWindowMs'
+  | 'snapshotIntervalMs'
+  | 'maxKeepForMs'
+  | 'keepRetiredForMs'
+  | 'massDeletion'
 > & {
   /** Set while a cluster's first policy can still be corrected. Having no policy keeps everything, apart from a named window. */
   readonly beforeFirstPolicy?: { readonly until: Date; readonly recoveryWindowMs: number } | undefined;
@@ -50,6 +55,8 @@ export type RetentionValues = Pick<
 export interface EffectivePolicy {
   readonly policy: ProtectionPolicy;
   readonly findSource: (name: SettingName) => PolicySource;
+  /** Whether `forget` has work without further options: it applies rules, or lets backups expire, or undoes that expiry. */
+  readonly hasRules: boolean;
   /** Whether an override asks for a shorter recovery window than the owner's, which applies instead. */
   readonly isWindowRefused: boolean;
   /** The period that the address asks for, if it is longer than the stored one, which applies instead. */
@@ -135,6 +142,7 @@ export function resolvePolicy(
       if (name in variable) return 'variable';
       return configuredNames.includes(name) ? 'configuration' : findStoredSource(stored, configured, name);
     },
+    hasRules: policy.retention !== undefined || [{ policy }, ...(stored.history ?? [])].some(hasExpiry),
     isWindowRefused,
     refusedLockDays: lock && addressLock && addressLock.days > lock.days ? addressLock.days : undefined,
     firstLock: lock && addressLock ? { ...addressLock, days: Math.min(addressLock.days, lock.days) } : lock,
@@ -150,6 +158,10 @@ export function resolvePolicy(
         now,
       ),
   };
+}
+
+function hasExpiry({ policy }: Pick<StoredPolicy, 'policy'>): boolean {
+  return policy?.keepRetiredForMs !== undefined;
 }
 
 /** The stored age at which a backup is late belongs to the stored RPO. */
@@ -185,14 +197,14 @@ function findStoredSource(
   const roles = STRONGEST_FIRST.filter((role) => layers[role] !== undefined);
   const source = roles.find((role) => formatSetting(layers[role]!, name) === formatSetting(policy, name));
   if (source !== undefined) return source;
-  if (storeRules !== undefined && (name === 'retention' || name === 'recoveryWindowMs'))
+  if (storeRules !== undefined && ['retention', 'recoveryWindowMs', 'keepRetiredForMs'].includes(name))
     return 'configuration';
   return signer === 'writer' ? 'default' : (roles.at(-1) ?? 'default');
 }
 
 /**
- * A policy without rules promises every snapshot if the owner signed it, or if its rules were removed. Otherwise it leaves
- * the snapshots to the options of `forget`.
+ * A policy without rules promises every snapshot if the owner signed it, if its rules were removed, or if it has had an
+ * expiry. Otherwise it leaves the snapshots to the options of `forget`.
  *
  * @param policy undefined if no key that can delete has recorded one
  */
@@ -209,7 +221,8 @@ function toPromise(
       massDeletion: { ...massDeletion, hold: 0 },
     };
   }
-  const promisesAll = signer === 'owner' || history.some((each) => each.policy?.retention !== undefined);
+  const promisesAll =
+    signer === 'owner' || history.some((each) => each.policy?.retention !== undefined || hasExpiry(each));
   return { ...policy, retention: policy.retention ?? (promisesAll ? KEEP_ALL : undefined) };
 }
 

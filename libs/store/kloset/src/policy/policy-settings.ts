@@ -78,6 +78,13 @@ export const DURATION_SETTINGS = {
     option: 'maxKeepFor',
     yaml: { section: 'maintenance', name: 'maxKeepFor', min: '0s', max: '3660d' },
   },
+  keepRetiredForMs: {
+    label: 'expiry after retirement',
+    about: 'how long after its retirement the backups of a cluster expire',
+    stricter: 'longer',
+    option: 'keepRetiredFor',
+    yaml: { section: 'maintenance', name: 'keepRetiredFor', min: '2d', max: '3660d' },
+  },
   warnAgeMs: {
     label: 'backup is late after',
     about: 'the age from which the next backup is late',

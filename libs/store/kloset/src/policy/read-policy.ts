@@ -34,7 +34,7 @@ export const REPLICA_POLICY_ENTRY: JournalEntryType<PolicyLayers> = { name: 'rep
 
 /**
  * The retention that the services' configuration adds to a policy that others record. It only keeps more, except that it
- * gives the rules of a writer key the authority to delete.
+ * gives the rules of a writer key the authority to delete, and says when the backups of a retired cluster expire.
  */
 export const STORE_RULES_ENTRY: JournalEntryType<PolicyLayers> = { name: 'storerules', schema };
 
@@ -157,7 +157,17 @@ export function resolveLayers({
   if (policy === undefined || signer !== 'writer') return { policy, signer, layers };
   // A writer key cannot delete or lock, so its policy must not make a stronger key do so.
   const recoveryWindowMs = Math.max(policy.recoveryWindowMs, DEFAULT_POLICY.recoveryWindowMs);
-  return { policy: { ...policy, retention: undefined, lock: undefined, recoveryWindowMs }, signer, layers };
+  return {
+    policy: {
+      ...policy,
+      retention: undefined,
+      keepRetiredForMs: undefined,
+      lock: undefined,
+      recoveryWindowMs,
+    },
+    signer,
+    layers,
+  };
 }
 
 export function withStoreRules(
@@ -166,7 +176,8 @@ export function withStoreRules(
 ): ProtectionPolicy | undefined {
   if (policy === undefined || storeRules === undefined) return policy;
   const { retention, recoveryWindowMs } = strengthenPolicy(combineLayers(layers)!, storeRules);
-  return { ...policy, retention, recoveryWindowMs };
+  const { keepRetiredForMs } = strengthenPolicy(layers.owner ?? storeRules, storeRules);
+  return { ...policy, retention, recoveryWindowMs, keepRetiredForMs };
 }
 
 function findStrongestRole(layers: PolicyLayers): KeyRole | undefined {

@@ -24,8 +24,10 @@ type FormerNameIn<In extends Section> =
     : never;
 type Given = Readonly<Record<string, unknown>>;
 
-/** The settings of `stores.NAME.maintenance` under their current names, in milliseconds. */
-export type MaintenanceDurations = Readonly<Record<NameIn<'maintenance'>, number>>;
+/** The settings of `stores.NAME.maintenance` under their current names, in milliseconds. Only one has no default. */
+export type MaintenanceDurations = Readonly<
+  Record<Exclude<NameIn<'maintenance'>, 'keepRetiredFor'>, number>
+> & { readonly keepRetiredFor?: number | undefined };
 
 function listRows(section: Section): {
   readonly setting: DurationName;
