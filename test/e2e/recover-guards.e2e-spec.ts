@@ -214,6 +214,42 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     expect(await prod.get(KEY)).toBe('backed up');
   });
 
+  it("says to pause Cluster API's Cluster first, also in the plan's JSON", async () => {
+    const host = await startHost('capi-1');
+    const annotations = {
+      'cluster.x-k8s.io/cluster-name': 'shop',
+      'cluster.x-k8s.io/cluster-namespace': 'fleet',
+      'cluster.x-k8s.io/machine': 'shop-x7k',
+    };
+    const metadata = { name: 'capi-1', annotations, labels: { 'node-role.kubernetes.io/control-plane': '' } };
+    await host.put('/registry/minions/capi-1', JSON.stringify({ apiVersion: 'v1', kind: 'Node', metadata }));
+    const snapshot = await backUp(host, 'shop');
+    const { stdout } = await recover(
+      snapshot,
+      '--cluster',
+      'shop',
+      '--ssh',
+      'capi-1',
+      '--host-root',
+      '.',
+      '--json',
+    );
+    await host.remove();
+    const pauseCommand = `kubectl patch clusters.cluster.x-k8s.io/shop --namespace=fleet --type=merge --patch '{"spec":{"paused":true}}'`;
+    const resumeCommand = pauseCommand.replace('true', 'false');
+    const { plan, clusterApi } = JSON.parse(stdout) as { plan: string; clusterApi: unknown };
+    expect(plan).toContain(`Run this against the management cluster:\n  ${pauseCommand}`);
+    expect(clusterApi).toEqual([
+      {
+        namespace: 'fleet',
+        name: 'shop',
+        machines: [{ node: 'capi-1', machine: 'shop-x7k' }],
+        pauseCommand,
+        resumeCommand,
+      },
+    ]);
+  });
+
   describe('after a Kubernetes upgrade', () => {
     it('warns that the old data would return under the new control plane, and gives the command that rolls both back', async () => {
       await setKubernetesVersion('1.35.0');
@@ -257,8 +293,11 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
       expect(await prod.get(KEY)).toBe('upgraded');
     });
 
-    it('refuses to put older manifests over data from after the upgrade', async () => {
+    it('refuses to put older manifests over data from after the upgrade, and `status` reports them', async () => {
       await runJson(['backup', ...owner, '--cluster', 'prod', '--endpoints', prod.endpoint]);
+      expect((await runCommand(['status', ...owner, '--cluster', 'prod'])).stderr).toMatch(
+        /from Kubernetes 1\.35\.0, but the host files of .* are from 1\.34\.2/,
+      );
       const { code, stderr } = await recover(
         'latest',
         '--cluster',

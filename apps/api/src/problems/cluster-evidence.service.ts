@@ -24,6 +24,7 @@ import {
   getActiveFollowSeconds,
   getActiveSchedule,
   resolveTargetPolicy,
+  TARGET_UID,
 } from '@etcd-kloset/platform';
 import { mapWithYields, MINUTE_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
@@ -233,6 +234,7 @@ export class ClusterEvidenceService {
         ],
       }),
       certificateExpiresAt: cluster.storedSecrets?.credentials?.certificateExpiresAt,
+      certificateSource: findCertificateSource(cluster),
     };
   }
 
@@ -303,6 +305,17 @@ export class ClusterEvidenceService {
     this.#scheduleWarnings.set(scheduleCacheKey, cachedWarning);
     return cachedWarning.warning;
   }
+}
+
+function findCertificateSource({
+  labels,
+  hostFiles,
+  storedSecrets,
+}: RegisteredCluster): ClusterEvidence['certificateSource'] {
+  // The Helm chart mounts the certificate of the host on which it collects the host files.
+  if (storedSecrets?.credentials?.certificateExpiresAt === undefined)
+    return hostFiles === undefined ? 'file' : 'host';
+  return labels[TARGET_UID] === undefined ? 'stored-copy' : 'secret';
 }
 
 /** The failure of a scheduled backup is no problem until a repetition has failed too, so that a restart of etcd is silent. */

@@ -37,6 +37,7 @@ import { startBackupClock } from './1-take/backup-clock.ts';
 import { describeSourceCluster } from './1-take/describe-source.ts';
 import { getMemberLabel, spoolSnapshotStream } from './1-take/spool-snapshot-stream.ts';
 import { storeChunksAndDraftRecord } from './stream-to-draft.ts';
+import { readKubernetesVersion } from './1-take/read-kubernetes-version.ts';
 
 export interface BackupOptions extends Observer, AttachOptions {
   /**
@@ -156,6 +157,7 @@ interface Backup {
       | 'verifyChangeLog'
       | 'onGap'
       | 'readClusterRevision'
+      | 'readKubernetesVersion'
       | 'clockOffset'
       | 'signal'
     > & {
@@ -213,6 +215,7 @@ async function beginBackup(
     verifyChangeLog,
     onGap,
     clockOffset: checkedClockOffsetPromise,
+    readKubernetesVersion: (prefixes: readonly string[]) => readKubernetesVersion(client, prefixes),
     readClusterRevision: () => client.linearizableRevision().then(Number, () => undefined),
     signal: options.signal,
   };

@@ -60,5 +60,17 @@ for (const version of testedEtcdVersions()) {
       expect(incremental.basis?.full).toBeDefined();
       expect(incremental.etcd.database).toMatchObject({ largestPrefixes });
     });
+
+    it('records the newest version of the API servers, also in an incremental snapshot', async () => {
+      const client = await etcd.createClient();
+      const upgrade = async (host: string, kubernetesVersion: string): Promise<unknown[]> => {
+        const pod = `k8s\0image: example.net/kube-apiserver:v${kubernetesVersion}`;
+        await client.txn([{ key: `/registry/pods/kube-system/kube-apiserver-${host}`, value: pod }]);
+        const { kubernetes, basis } = await backUp();
+        return [kubernetes?.version, basis?.full !== undefined];
+      };
+      expect((await upgrade('cp1', '1.34.9'))[0]).toBe('1.34.9');
+      expect(await upgrade('cp2', '1.34.10')).toEqual(['1.34.10', true]);
+    });
   });
 }

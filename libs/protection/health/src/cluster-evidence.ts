@@ -79,6 +79,7 @@ export function toClusterEvidence(
       },
     },
     backupsExpireAt: findExpiryTime(stored, policy)?.toISOString(),
+    certificateSource: policy.managedBy === 'services' ? 'services' : 'host',
     lastFailure: stored.lastFailure,
     readiness: stored.readiness,
     changeLog: stored.changeLog,

@@ -349,6 +349,49 @@ describe('the host files of a Kubernetes cluster', () => {
     );
   });
 
+  function ofVersion(version: string | undefined, filesVersion?: string): Partial<SnapshotSummary> {
+    const summary = ofKubernetes(PEER_URL);
+    return {
+      ...summary,
+      kubernetes: { ...summary.kubernetes!, version },
+      attachments:
+        filesVersion === undefined
+          ? []
+          : attachments.map((each) => ({ ...each, kubernetesVersion: filesVersion })),
+    };
+  }
+
+  async function listWarningsAfter(
+    hours: number,
+    version: string | undefined,
+    filesVersion?: string,
+  ): Promise<unknown[]> {
+    await put(hours, 'proven', 'cluster', ofVersion(version, filesVersion));
+    return listWarnings();
+  }
+
+  it('of one visit are reported at the first backup after an upgrade, until the next visit', async () => {
+    const warning = expect.stringMatching(
+      /^host-files.missing: The data is from Kubernetes 1.34.3, but the host files of 2026-11-24 15:00.* are from 1.32.4/,
+    ) as string;
+    expect(await listWarningsAfter(5, '1.32.4', '1.32.4')).toEqual([]);
+    expect(await listWarningsAfter(4, '1.32.4')).toEqual([]);
+    expect(await listWarningsAfter(3, '1.34.3')).toEqual([warning]);
+    expect(await listWarningsAfter(2, undefined)).toEqual([warning]);
+    expect(await listWarningsAfter(1, '1.34.3', '1.34.3')).toEqual([]);
+  });
+
+  it('of every backup may differ from the data only for the duration of an upgrade', async () => {
+    expect(await listWarningsAfter(20, '1.33.1', '1.33.1')).toEqual([]);
+    expect(await listWarningsAfter(12, '1.33.1', '1.34.3')).toEqual([]);
+    expect(await listWarningsAfter(11, '1.34.3', '1.34.3')).toEqual([]);
+    expect(await listWarningsAfter(8, '1.35.0', '1.34.3')).toEqual([]);
+    expect(await listWarningsAfter(3, '1.35.0', '1.34.3')).toEqual([]);
+    expect(await listWarningsAfter(2, '1.35.0', '1.34.3')).toEqual([
+      expect.stringContaining('are from 1.34.3'),
+    ]);
+  });
+
   it('count in an older snapshot until it is removed or the encryption key changes', async () => {
     const backUp = async (hours: number, key: string): Promise<unknown[]> => {
       await put(hours, 'proven', 'cluster', ofKubernetes(PEER_URL, key));

@@ -48,6 +48,7 @@ import {
   type Readiness,
   toSnapshotEvidence,
 } from './problems/evidence.ts';
+import { findVersionDifference } from './problems/host-file-versions.ts';
 import { findHostFilesProblem } from './problems/host-files.ts';
 import { listUnloggedDeletions } from './problems/key-loss-evidence.ts';
 import { readReadiness } from './readiness.ts';
@@ -118,6 +119,7 @@ export interface StoredEvidence extends LockEvidence {
     | 'policyViolations'
     | 'tampering'
     | 'hostFilesProblem'
+    | 'hostFileVersions'
   >;
 }
 
@@ -236,6 +238,7 @@ export async function readStoredEvidence(
         })),
       policyViolations: incidents.filter(({ isViolation }) => isViolation).map(({ message }) => message),
       hostFilesProblem: findHostFilesProblem(newestSnapshot, intactSnapshots.findLast(hasHostFiles)),
+      hostFileVersions: findVersionDifference(intactSnapshots, policy?.managedBy === 'setup'),
       massDeletions,
       keyLosses,
       tampering: await readTamperingEvidence(

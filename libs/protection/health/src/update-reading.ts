@@ -41,6 +41,7 @@ import {
   readChangeLogPosition,
 } from './change-log-position.ts';
 import { toClusterEvidence } from './cluster-evidence.ts';
+import { findHostFilesVersion } from './problems/host-file-versions.ts';
 import { lacksRequiredHostFiles } from './problems/host-files.ts';
 import { listProblems } from './problems/list-problems.ts';
 import { type ProblemCode } from './problems/problem-kinds.ts';
@@ -318,6 +319,8 @@ function isOrdinarySuccessor(
     summary.etcd.clusterId,
     summary.etcd.timeline,
     lacksRequiredHostFiles(summary),
+    findHostFilesVersion(summary),
+    summary.kubernetes?.version,
     summary.kubernetes?.encrypted.map(({ provider, key }) => [provider, key]),
   ];
   return (

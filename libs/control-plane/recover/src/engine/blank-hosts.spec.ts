@@ -1,8 +1,18 @@
 import { rootCertificates } from 'node:tls';
+import { clusterByName, DEFAULT_POLICY, recordPolicy } from '@etcd-kloset/kloset';
+import { createMemoryStorage, newStore } from '@etcd-kloset/kloset/testing';
 import { detectAttachedLayout } from '../host/attached-layout.ts';
 import { selectAttachmentsForHost } from '../host/restore-attachments.ts';
-import { findNewEtcdServers, listReplacementFiles, type Membership, planReplacement } from './blank-hosts.ts';
+import {
+  findNewEtcdServers,
+  listReplacementFiles,
+  listStepsAfterReplacement,
+  type Membership,
+  planReplacement,
+} from './blank-hosts.ts';
 import { type Host } from './hosts.ts';
+import { type Participant } from './participants.ts';
+import { type Session } from './session.ts';
 
 const SSL = 'etc/ssl/etcd/ssl';
 const KUBESPRAY = {
@@ -72,3 +82,34 @@ it.each([
 ])('an API server keeps the address of %s', (_, url, newAddress) => {
   expect(findNewEtcdServers([url], describeMembers(newAddress))).toBeUndefined();
 });
+
+it.each([
+  ['setup', true],
+  ['services', false],
+] as const)(
+  'after a recovery of a cluster that is managed by %s, the next step has `setup`: %s',
+  async (managedBy, hasSetup) => {
+    const openedStore = await newStore(createMemoryStorage());
+    await recordPolicy(clusterByName(openedStore.store, openedStore.ring, 'prod'), {
+      ...DEFAULT_POLICY,
+      managedBy,
+    });
+    const session = {
+      openedStore,
+      options: { ssh: ['new'], apiServers: [] },
+      storeOptions: { store: '/store', keyFile: [], passphraseFile: [] },
+      repeatedOptions: {},
+    } as unknown as Session;
+    const participant = {
+      journal: { choices: { store: 'id', cluster: 'prod' } },
+      operations: { hasFile: () => Promise.resolve(false) },
+    } as unknown as Participant;
+    const [step] = await listStepsAfterReplacement(
+      session,
+      [participant],
+      [(await replaceHost()).newHost],
+      [],
+    );
+    expect(step!.includes('etcd-kloset setup')).toBe(hasSetup);
+  },
+);

@@ -1,5 +1,6 @@
 /* Turns the attached files of a lost host into those of a blank host, which has another name and address. */
 import { CONFIG_FILES, CONFIG_FOLDER } from '@etcd-kloset/hosts';
+import { clusterByName, readPolicy } from '@etcd-kloset/kloset';
 import { type AttachedFile, describeHowToProtectNewHosts } from '@etcd-kloset/restore';
 import { replaceEtcdServers } from '../host/api-server-host.ts';
 import { type AttachedLayout, detectAttachedLayout } from '../host/attached-layout.ts';
@@ -164,7 +165,9 @@ export async function listStepsAfterReplacement(
   );
   const { action, command } = await describeProtection(session, participants);
   return [
-    `Unless the services back up this cluster, the new hosts take no backups. The recovery sheet has any further options, such as --second-store. ${action}: ${command}`,
+    (await isBackedUpByServices(session, participants[0]!.journal.choices.cluster))
+      ? "The services back up this cluster. If it has no join job, put the new hosts' addresses into its definition's `endpoints`."
+      : `Unless the services back up this cluster, the new hosts take no backups. The recovery sheet has any further options, such as --second-store. ${action}: ${command}`,
     ...(lostMembers.length === 0
       ? []
       : [
@@ -175,6 +178,14 @@ export async function listStepsAfterReplacement(
               : "Before the next upgrade, put etcd's new endpoints into your inventory, and into kubeadm's configuration: kubectl -n kube-system edit configmap kubeadm-config",
         ]),
   ];
+}
+
+/** A store that cannot be read must not fail a recovery that is complete. */
+async function isBackedUpByServices({ openedStore }: Session, name: string): Promise<boolean> {
+  const stored =
+    openedStore &&
+    (await readPolicy(clusterByName(openedStore.store, openedStore.ring, name)).catch(() => undefined));
+  return stored?.policy?.managedBy === 'services';
 }
 
 async function describeProtection(

@@ -25,6 +25,7 @@ import {
   listMemberAlarmAndAuthWarnings,
   type RecoverySource,
 } from './choose-source.ts';
+import { describePause, describeResume } from './cluster-api.ts';
 import {
   suggestRecoveryFromMember,
   suggestRecoverForSameHosts,
@@ -33,6 +34,7 @@ import {
 import { findLastBackup, reportDiagnosis, requireConsentToNeedlessRecovery } from './diagnose-hosts.ts';
 import { isKubernetesHost, type Hosts } from './hosts.ts';
 import { chooseHostWithNewestData, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
+import { readKubernetesData } from './kubernetes-data.ts';
 import { planMemberLeases } from './leases.ts';
 import { isBackupOfAnotherCluster, requireConsentToOtherCluster } from './other-cluster.ts';
 import { checkHostsAndCreateParticipants, requireAllHostsOrConsent } from './plan-participants.ts';
@@ -154,12 +156,20 @@ export async function planRecovery(
         recoveryPlanChoices,
         members,
       ));
+  const describedSnapshot = restorePlan?.snapshot ?? sameClusterSnapshot;
+  const kubernetesData =
+    isKubernetes && describedSnapshot !== undefined
+      ? await readKubernetesData(describedSnapshot, session.signal)
+      : undefined;
+  // The Nodes of another cluster's backup name a Cluster that does not manage these hosts.
+  const clusterApi = isOtherCluster ? [] : (kubernetesData?.clusterApi ?? []);
   const versionFindings =
     restorePlan &&
     (await compareKubernetesVersions(
       session,
       hosts,
       restorePlan.snapshot,
+      kubernetesData?.version,
       attachedFiles,
       suggestRecoverCommandForPoint(
         session,
@@ -178,7 +188,7 @@ export async function planRecovery(
       storeWords: isLocal ? listStoreCliArguments(session) : [],
     }),
     ...(recoveryPlan && { plan: serializePlan(recoveryPlan) }),
-    nextSteps: versionFindings?.next ?? [],
+    nextSteps: [...(versionFindings?.next ?? []), ...clusterApi.map(describeResume)],
   });
   if (!isLocal) await requireAllHostsOrConsent(session, participants, oldMembers, members, unreachable);
   // The member's keys were compared only with the snapshot that was opened first.
@@ -193,6 +203,7 @@ export async function planRecovery(
     attachedFiles,
     point: restorePlan,
     isResumed: false,
+    kubernetes: { version: kubernetesData?.version, clusterApi },
     diagnosis,
     lastMembers: oldMembers.latestMembership,
     warnings: [
@@ -210,6 +221,7 @@ export async function planRecovery(
         : `Restore point: ${describeRestorePointAndLoss(comparedState, restorePlan)}`,
       ...(memberLeases?.lines ?? []),
       ...(versionFindings?.lines ?? []),
+      ...clusterApi.flatMap(describePause),
     ],
   };
 }

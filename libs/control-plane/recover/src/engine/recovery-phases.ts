@@ -10,6 +10,7 @@ import { runOnAll } from '../run-on-all.ts';
 import { type UnreachableHost } from '../ssh/connect-to-hosts.ts';
 import { listApiServerPhases, type PlannedApiServer } from './api-server-hosts.ts';
 import { type AttachedFiles } from './attached-files.ts';
+import { type KubernetesData } from './kubernetes-data.ts';
 import {
   formatAllHostsSuffix,
   type Participant,
@@ -37,6 +38,8 @@ export interface Recovery {
   readonly isResumed: boolean;
   /** Undefined if an earlier run or another host has begun the recovery. */
   readonly diagnosis?: Diagnosis | undefined;
+  /** Undefined if the recovery is resumed. */
+  readonly kubernetes?: KubernetesData | undefined;
   /** The last known members of the old cluster. */
   readonly lastMembers: readonly KnownMember[];
   readonly warnings: readonly string[];

@@ -27,6 +27,11 @@ import { confirmPlan, formatNumberedList, formatPhases, type Phase, runPhases } 
 import { prepareHosts } from './prepare-hosts.ts';
 import { listRecoveryPhases, type Recovery } from './recovery-phases.ts';
 import { type Session } from './session.ts';
+import {
+  describeOutdatedHostFiles,
+  findOutdatedHostFiles,
+  type OutdatedHostFiles,
+} from './upgrade-rollback.ts';
 import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
 import { recordRecovery } from './record-recovery.ts';
 
@@ -38,10 +43,18 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     planned.participants.map((each) => ({ ...each, member: each.journal.host })),
     () => planned.participants[0]!.journal.isServing !== false,
   );
+  const newHosts = [
+    ...planned.participants.map(({ journal }) => journal),
+    ...apiServers.map(({ state }) => state),
+  ].flatMap(({ newHost }) => newHost ?? []);
+  const outdatedHostFiles = newHosts.some(({ hasControlPlane }) => hasControlPlane !== false)
+    ? await findOutdatedHostFiles(planned.attachedFiles, planned.kubernetes?.version)
+    : undefined;
   const recovery = {
     ...planned,
     lines: [
       ...planned.lines,
+      ...(outdatedHostFiles === undefined ? [] : [describeOutdatedHostFiles(outdatedHostFiles)]),
       ...describeEndedLeases(planned.point?.leases),
       ...units.lines,
       ...apiServers.flatMap(({ lines }) => lines),
@@ -57,10 +70,6 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     firstParticipant.journal.host,
   );
   const excludedMembers = absentMembers.filter(mayHaveOldData);
-  const newHosts = [
-    ...participants.map(({ journal }) => journal),
-    ...apiServers.map(({ state }) => state),
-  ].flatMap(({ newHost }) => newHost ?? []);
   const isDistrustful = isAfterIntrusion(firstParticipant.journal.choices, recovery.diagnosis);
   let checks: Check[] = [];
   const verifyPhase: Phase = {
@@ -89,7 +98,7 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     ...(await formatPlan(session, recovery, excludedMembers)),
     formatPhases(session, phases),
   ].join('\n');
-  const summary = buildRecoveryJsonSummary(recovery, excludedMembers);
+  const summary = buildRecoveryJsonSummary(recovery, excludedMembers, outdatedHostFiles);
   await confirmPlan(session, confirmationText, {
     ...summary,
     steps: phases.map(({ description }) => description),
@@ -145,7 +154,7 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
   // --json: after a recovery (member, serving, dataDir, oldData and recoveryPlan only without --ssh)
   report.answer(
     {
-      ...buildRecoveryJsonSummary(recovery, excludedMembers),
+      ...buildRecoveryJsonSummary(recovery, excludedMembers, outdatedHostFiles),
       ...newClusterJsonFields,
       ...(isLocal && localHostJsonFields),
       checks,
@@ -178,8 +187,9 @@ function getOldDataFolder({ host, id }: Journal): string {
 }
 
 function buildRecoveryJsonSummary(
-  { participants, unreachable, isResumed, point: restorePlan, warnings, diagnosis }: Recovery,
+  { participants, unreachable, isResumed, point: restorePlan, warnings, diagnosis, kubernetes }: Recovery,
   excluded: readonly KnownMember[],
+  outdatedHostFiles: OutdatedHostFiles | undefined,
 ) {
   const { journal } = participants[0]!;
   const recoveryPlan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
@@ -192,6 +202,8 @@ function buildRecoveryJsonSummary(
     restoredRevision: recoveryPlan === undefined ? null : recoveryPlan.revision + recoveryPlan.bumpRevision,
     diagnosis: diagnosis ?? null,
     warnings,
+    outdatedHostFiles: outdatedHostFiles ?? null,
+    clusterApi: kubernetes?.clusterApi ?? [],
     resumed: isResumed,
     hosts: participants.map(({ name, journal: hostJournal }) => ({
       host: name,

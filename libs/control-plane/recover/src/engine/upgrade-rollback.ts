@@ -4,13 +4,11 @@
  * newer etcd reads an older snapshot, while an older one could not read the data that `--undo` must be able to restore.
  */
 import path from 'node:path';
-import { formatNameList, isKlosetError } from '@etcd-kloset/errors';
-import { listEntriesWithPrefix, viewSnapshot } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
+import { formatNameList, formatTime } from '@etcd-kloset/errors';
+import { compareVersions, findControlPlaneVersion, type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type AttachedFile } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 import { parseMinor } from '../host/choose-tools.ts';
-import { compareVersions, findControlPlaneVersion } from '../host/inspect-kubernetes.ts';
 import { type Journal } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { parsePeerAddress } from '../host/probe-peer-ports.ts';
@@ -41,6 +39,7 @@ const NO_FINDINGS: VersionFindings = { warnings: [], lines: [], next: [] };
 /**
  * Compares the hosts' Kubernetes version with that of the restore point.
  *
+ * @param versionInSnapshotData without it, the attached manifests give the version
  * @param rollbackCommand the command that adds `--restore-manifests`
  * @throws RecoverError `recover.no-manifests`
  */
@@ -48,6 +47,7 @@ export async function compareKubernetesVersions(
   session: Session,
   hosts: readonly MemberHost[],
   snapshot: OpenedSnapshot,
+  versionInSnapshotData: string | undefined,
   attachedFiles: AttachedFiles,
   rollbackCommand: string,
 ): Promise<VersionFindings> {
@@ -58,15 +58,12 @@ export async function compareKubernetesVersions(
   if (!isAnyHostVersionKnown && !isRollback) return NO_FINDINGS;
   const listHostsWithOtherVersion = (version: string | undefined): MemberHost[] =>
     hosts.filter(({ kubernetes }) => ![undefined, version].includes(kubernetes.controlPlaneVersion));
-  const versionInSnapshotData = await readVersionFromApiServerPods(snapshot, session.signal);
   const needsAttachedHostFiles =
     isRollback ||
     versionInSnapshotData === undefined ||
     listHostsWithOtherVersion(versionInSnapshotData).length > 0;
   const hostFileSet = needsAttachedHostFiles ? await attachedFiles.readHostFiles('earlier') : undefined;
-  const versionInManifests = findControlPlaneVersion(
-    selectManifestsAndKubeletConfig(hostFileSet?.files ?? []).map(({ bytes }) => bytes),
-  );
+  const versionInManifests = findVersionInManifests(hostFileSet);
   const restorePointVersion = versionInSnapshotData ?? versionInManifests;
   const manifestRestoreBlocker = findManifestRestoreBlocker(
     hosts,
@@ -193,38 +190,33 @@ function findManifestRestoreBlocker(
     : `the restore point is from Kubernetes ${version!}, and the manifests of snapshot ${hostFileSet.summary.id} are from ${versionInManifests}`;
 }
 
-/**
- * Reads the Kubernetes version from the API servers' mirror pods. They show the version at the restore point itself,
- * which may be later than the snapshot's attached files.
- */
-async function readVersionFromApiServerPods(
-  snapshot: OpenedSnapshot,
-  signal: AbortSignal,
-): Promise<string | undefined> {
-  try {
-    const view = await viewSnapshot(snapshot, { signal });
-    try {
-      const encodedApiServerPods: Uint8Array[] = [];
-      for (const prefix of view.kubernetesPrefixes) {
-        const entries = await listEntriesWithPrefix(
-          view,
-          Buffer.from(`${prefix}pods/kube-system/kube-apiserver-`),
-        );
-        await view.readValues(
-          entries,
-          (_, value) => void encodedApiServerPods.push(Uint8Array.from(value)),
-          signal,
-        );
-      }
-      return findControlPlaneVersion(encodedApiServerPods);
-    } finally {
-      await view.close();
-    }
-  } catch (error) {
-    // An opaque snapshot cannot be read by key. The attached manifests then give the version.
-    if (!isKlosetError(error)) throw error;
+/** The host files that blank hosts get, if they are from another Kubernetes version than the data. */
+export interface OutdatedHostFiles {
+  readonly dataVersion: string;
+  readonly filesVersion: string;
+  readonly snapshot: string;
+  readonly time: string;
+}
+
+export async function findOutdatedHostFiles(
+  attachedFiles: AttachedFiles,
+  dataVersion: string | undefined,
+): Promise<OutdatedHostFiles | undefined> {
+  const hostFileSet = dataVersion === undefined ? undefined : await attachedFiles.readHostFiles('newest');
+  const filesVersion = findVersionInManifests(hostFileSet);
+  if (dataVersion === undefined || filesVersion === undefined || filesVersion === dataVersion)
     return undefined;
-  }
+  return { dataVersion, filesVersion, snapshot: hostFileSet!.summary.id, time: hostFileSet!.summary.time };
+}
+
+export function describeOutdatedHostFiles({ dataVersion, filesVersion, time }: OutdatedHostFiles): string {
+  return `Warning: the restore point is from Kubernetes ${dataVersion}, but the host files of ${formatTime(time)} are from ${filesVersion}. The blank hosts start the control plane of ${filesVersion} on that data. Right after the recovery, run \`kubeadm upgrade node\` with kubeadm ${dataVersion} on each of them.`;
+}
+
+function findVersionInManifests(hostFileSet: HostFileSet | undefined): string | undefined {
+  return findControlPlaneVersion(
+    selectManifestsAndKubeletConfig(hostFileSet?.files ?? []).map(({ bytes }) => bytes),
+  );
 }
 
 function describeVersions(

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { resolveHostPath } from '@etcd-kloset/hosts';
+import { findControlPlaneVersion } from '@etcd-kloset/snapshot-io';
 import { type HostContext } from '../host-context.ts';
 import { type RecoverableMember } from './member-folders.ts';
 import { runOnHost } from './run-on-host.ts';
@@ -36,21 +37,4 @@ export async function inspectKubernetes(
     kubeletVersion: /v(\d+\.\d+\.\d+)/.exec(kubeletVersionResult?.stdout ?? '')?.[1],
     authorities: caHashesByFile,
   };
-}
-
-const IMAGE_VERSION = /kube-(?:apiserver|controller-manager|scheduler)[\w-]*:v(\d+\.\d+\.\d+)/g;
-
-/** Returns the newest version of the control plane's images in manifests, or in pods as etcd stores them. */
-export function findControlPlaneVersion(pods: readonly Uint8Array[]): string | undefined {
-  const versions = pods.flatMap((pod) => {
-    const text = Buffer.from(pod)
-      .toString('latin1')
-      .replaceAll(/^ *#.*/gm, '');
-    return Array.from(text.matchAll(IMAGE_VERSION), ([, version]) => version!);
-  });
-  return versions.sort(compareVersions).at(-1);
-}
-
-export function compareVersions(a: string, b: string): number {
-  return a.localeCompare(b, 'en', { numeric: true });
 }

@@ -28,7 +28,7 @@ export async function storeAttachments(
   const attachments: Attachment[] = [];
   const chunkSizesByDigest = new Map<string, number>();
   let addedBytes = 0;
-  for (const { name, bytes, mode, wholePath, linkTo, encrypted } of files) {
+  for (const { name, bytes, mode, wholePath, linkTo, encrypted, kubernetesVersion } of files) {
     const sha256 = hash('sha256', bytes, 'hex');
     const parentAttachment = parent?.attachments.find(
       (each) => each.name === name && each.sha256 === sha256 && each.size === bytes.length,
@@ -36,7 +36,7 @@ export async function storeAttachments(
     if (parentAttachment?.chunks.every((digest) => intactChunkSizeByDigest.has(digest))) {
       for (const digest of parentAttachment.chunks)
         chunkSizesByDigest.set(digest, intactChunkSizeByDigest.get(digest)!);
-      attachments.push({ ...parentAttachment, mode, wholePath, linkTo, encrypted });
+      attachments.push({ ...parentAttachment, mode, wholePath, linkTo, encrypted, kubernetesVersion });
       continue;
     }
     const chunkDigests: string[] = [];
@@ -59,6 +59,7 @@ export async function storeAttachments(
       wholePath,
       linkTo,
       encrypted,
+      kubernetesVersion,
     });
   }
   return { attachments, sizes: chunkSizesByDigest, added: addedBytes };

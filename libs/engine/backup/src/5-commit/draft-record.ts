@@ -9,7 +9,7 @@ import {
   DEFAULT_KEEP_FOR_MS,
   formatPolicyDuration,
 } from '@etcd-kloset/kloset';
-import { type Observer, version } from '@etcd-kloset/snapshot-io';
+import { type Observer, version, listKubernetesKeyPrefixes } from '@etcd-kloset/snapshot-io';
 import {
   detectTimeline,
   findCheckpoints,
@@ -41,11 +41,12 @@ export async function buildSnapshotDraft(
   const isFromLiveCluster = options.readClusterRevision !== undefined;
   const clockOffsetMs = await chooseClockOffsetMs(options, parent.summary, scannedContent);
   const runningBackup = { revision: scannedContent.revision, time: options.facts.time, clockOffsetMs };
-  const [storedAttachments, storedHistoryEnd] = await Promise.all([
+  const [storedAttachments, storedHistoryEnd, kubernetesVersion] = await Promise.all([
     storeAttachments(cluster, options.attachments, parent),
     isFromLiveCluster
       ? readHistoryEnd(cluster, parent.summary, parent.listing.snapshots, signal, runningBackup)
       : undefined,
+    scannedContent.kubernetes && options.readKubernetesVersion?.(listKubernetesKeyPrefixes(scannedContent)),
   ]);
   const compareRows = createRowComparison(cluster, scannedContent.sequence, parent, stored, signal);
   const timelineLink = await detectTimelineOfLiveBackup(
@@ -115,7 +116,7 @@ export async function buildSnapshotDraft(
     epoch: cluster.ring.epoch,
     startedAt,
     summary: {
-      ...buildSummary(id, options, parent, stored, scannedContent, storedAttachments),
+      ...buildSummary(id, options, parent, stored, scannedContent, storedAttachments, kubernetesVersion),
       etcd: etcdInfoWithTimeline,
       keys,
       lastRowCrc: lastRevisionChecksums?.firstRow,
@@ -214,6 +215,7 @@ function buildSummary(
   stored: StoredRowsResult,
   scannedContent: ScannedContent,
   attached: Awaited<ReturnType<typeof storeAttachments>>,
+  kubernetesVersion: string | undefined,
 ): SnapshotSummary {
   const { intake: streamSizeAndChecksums, facts: snapshotMetadata } = options;
   const { kubernetes: kubernetesFindings, verdict } = scannedContent;
@@ -260,6 +262,7 @@ function buildSummary(
     attachments: attached.attachments,
     kubernetes: kubernetesFindings && {
       keys: kubernetesFindings.keys,
+      version: kubernetesVersion,
       prefixes: [...kubernetesFindings.prefixes],
       encrypted: kubernetesFindings.encrypted.map((each) => ({ ...each, resources: [...each.resources] })),
     },

@@ -38,6 +38,8 @@ export interface RecordOptions extends Observer {
   readonly verifyChangeLog?: boolean | undefined;
   /** Set for a backup of a live cluster, whose timeline has to be detected. */
   readonly readClusterRevision?: ObservedState['readClusterRevision'] | undefined;
+  /** Set for a backup of a live cluster. It takes the key prefixes of the API servers. */
+  readonly readKubernetesVersion?: ((prefixes: readonly string[]) => Promise<string | undefined>) | undefined;
   /** How far the store's clock is ahead of this host's, in milliseconds. */
   readonly clockOffset?: Promise<number> | undefined;
   readonly onGap?: ((gap: ChangeLogGap) => unknown) | undefined;

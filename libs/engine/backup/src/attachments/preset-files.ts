@@ -16,6 +16,7 @@ import {
   requireNoAgeIdentity,
   requireNotDataDirOrStore,
   requireWithinSizeLimit,
+  findControlPlaneVersion,
 } from '@etcd-kloset/snapshot-io';
 import {
   describeLeftOutPaths,
@@ -104,7 +105,10 @@ export async function readPresetFiles(preset: AttachPreset, root = '/'): Promise
 async function readFoundFile({ name, file, mode, linkTo }: FoundFile): Promise<AttachmentFile> {
   const bytes = await withAttachmentErrorMapping(file, () => readFile(file));
   requireNoAgeIdentity(file, bytes);
-  return { name, mode, bytes, wholePath: true, linkTo };
+  const kubernetesVersion = name.endsWith('/manifests/kube-apiserver.yaml')
+    ? findControlPlaneVersion([bytes])
+    : undefined;
+  return { name, mode, bytes, wholePath: true, linkTo, kubernetesVersion };
 }
 
 async function resolvePresetPaths(

@@ -10,7 +10,9 @@ import {
 } from '@etcd-kloset/snapshot-io';
 
 /** A file that `encryptOwnerOnlyAttachment` encrypted for this store and cluster. */
-export interface EncryptedAttachment extends Partial<Pick<AttachmentFile, 'mode' | 'wholePath' | 'linkTo'>> {
+export interface EncryptedAttachment extends Partial<
+  Pick<AttachmentFile, 'mode' | 'wholePath' | 'linkTo' | 'kubernetesVersion'>
+> {
   readonly name: string;
   readonly encrypted: Uint8Array;
 }
@@ -36,7 +38,14 @@ export async function readAttachedFiles(
     const warning = suspiciousAttachmentWarning(explicitAttachment);
     if (warning !== undefined) warn?.(warning);
   }
-  for (const { name, encrypted: encryptedBytes, mode = 0o600, wholePath, linkTo } of encryptedAttachments) {
+  for (const {
+    name,
+    encrypted: encryptedBytes,
+    mode = 0o600,
+    wholePath,
+    linkTo,
+    kubernetesVersion,
+  } of encryptedAttachments) {
     if (explicitAttachments.some((file) => file.name === name))
       throw badAttachmentError(`two attachments are called ${name}`);
     explicitAttachments.push({
@@ -45,6 +54,7 @@ export async function readAttachedFiles(
       mode,
       wholePath,
       linkTo,
+      kubernetesVersion,
       encrypted: true,
     });
   }

@@ -17,6 +17,8 @@ export interface AttachmentFile {
   readonly linkTo?: string | undefined;
   /** The bytes are the result of `encryptOwnerOnlyAttachment`. A restore decrypts them. */
   readonly encrypted?: boolean | undefined;
+  /** Set for the manifest of an API server: the version of its image. Monitors cannot read the file. */
+  readonly kubernetesVersion?: string | undefined;
 }
 
 /** The total size limit. Attachments are meant for configuration and keys, not for data. */

@@ -3,6 +3,7 @@ import { formatTime } from '@etcd-kloset/errors';
 import { DEFAULT_MASS_DELETION_THRESHOLDS, OTHER_KEYS, SKEW_MS } from '@etcd-kloset/kloset';
 import { DAY_MS, formatDuration } from '@etcd-kloset/timing';
 import { findBackupProblems } from './backup-findings.ts';
+import { findCertificateProblems } from './certificate-findings.ts';
 import {
   type ClusterEvidence,
   type FollowerEvidence,
@@ -12,6 +13,7 @@ import {
 } from './evidence.ts';
 import { isFailureOfEtcd } from './etcd-outage.ts';
 import { findFailureReason, withLastError } from './failure-reasons.ts';
+import { findVersionProblem } from './host-file-versions.ts';
 import { buildHostFilesFinding } from './host-files.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 import { findPolicyProblems } from './policy-violations.ts';
@@ -21,11 +23,6 @@ import { findHoldProblems } from './hold-findings.ts';
 
 /** A mass deletion that no operator has acknowledged is reported for this long. */
 export const MASS_DELETION_OPEN_MS = DAY_MS;
-/**
- * How long before a certificate expires the warning begins. A warning at 30 days would be premature, because
- * cert-manager renews a 90-day certificate when 30 days are left.
- */
-const CERTIFICATE_WARNING_MS = 14 * DAY_MS;
 
 /** Within this time after a host's backup has failed, another host of the cluster has tried it too. */
 const TAKEOVER_MS = 15 * 60_000;
@@ -287,18 +284,13 @@ export function* findMaintenanceProblems(
 }
 
 function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Finding> {
-  const { policy, backups, hostFilesProblem } = cluster;
-  const certificateExpiresAt = cluster.certificateExpiresAt ?? backups?.latest?.certificateExpiresAt;
-  if (certificateExpiresAt !== undefined && Date.parse(certificateExpiresAt) - +now < CERTIFICATE_WARNING_MS)
-    yield {
-      code: 'certificate.expiring',
-      ...(Date.parse(certificateExpiresAt) < +now && { severity: 'critical', reason: 'already expired' }),
-      cause: `The client certificate for etcd ${Date.parse(certificateExpiresAt) < +now ? 'expired' : 'expires'} at ${formatTime(certificateExpiresAt)}. Backups fail from then on.`,
-      remedy: 'Renew the certificate, and take a backup with it.',
-      action: 'back-up',
-    };
+  const { policy, backups, hostFilesProblem, hostFileVersions } = cluster;
+  yield* findCertificateProblems(cluster, now);
+  const versionProblem =
+    hostFileVersions && backups?.latest && findVersionProblem(hostFileVersions, backups.latest.time);
   if (hostFilesProblem !== undefined)
     yield buildHostFilesFinding(hostFilesProblem, policy.hostCount !== undefined);
+  else if (versionProblem !== undefined) yield versionProblem;
   if (policy.scheduleWarning !== undefined)
     yield {
       code: 'schedule.too-slow',

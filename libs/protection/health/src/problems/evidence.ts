@@ -1,5 +1,6 @@
 import { type DatabaseUsage, isIntactDecodedImport, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type Hold, type KeyLossSpan } from '@etcd-kloset/retention';
+import { type VersionDifference } from './host-file-versions.ts';
 import { type HostFilesProblem } from './host-files.ts';
 import { type ProblemCode } from './problem-kinds.ts';
 import { type Problem } from './problem.ts';
@@ -76,8 +77,14 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly acknowledged?: readonly string[] | undefined;
   /** When the client certificate expires. Default: the expiry recorded in the latest snapshot. */
   readonly certificateExpiresAt?: string | undefined;
+  /** Default: `host`. */
+  readonly certificateSource?: CertificateSource | undefined;
   readonly hostFilesProblem?: HostFilesProblem | undefined;
+  readonly hostFileVersions?: VersionDifference | undefined;
 }
+
+/** Where the backups get their client certificate. The store shows only that it is one of the `services`' sources. */
+export type CertificateSource = 'host' | 'services' | 'file' | 'stored-copy' | 'secret' | 'join-job';
 
 export const MEMBER_FAULTS = ['down', 'not-installed', 'departed'] as const;
 

@@ -62,6 +62,18 @@ it.each([
   expect(derive(20, [cluster('a', 0, { readiness: { obstacles, readyHosts } })])).toEqual(incidents);
 });
 
+it('does not advise removing a member while etcd is unavailable, as it is during a recovery', () => {
+  const members = [{ host: 'cp2', memberId: '2', fault: 'down', since: at(1), at: at(1) }] as const;
+  const obstacles = [
+    { host: 'cp1', code: 'etcd.unreachable', message: 'No answer.', since: at(2), at: at(2) },
+  ];
+  const withObstacles = (given: typeof obstacles) => [
+    cluster('a', 0, { readiness: { obstacles: given, readyHosts: [], members } }),
+  ];
+  expect(derive(6, withObstacles(obstacles))).toEqual(['etcd.unavailable a']);
+  expect(derive(7, withObstacles([]))).toContain('etcd.member-down a');
+});
+
 describe('an outage', () => {
   const elsewhere = (minute: number) => cluster('c', minute, { store: 'other' });
 

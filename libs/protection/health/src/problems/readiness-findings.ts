@@ -83,9 +83,10 @@ export function* findReadinessProblems(
     .filter(({ since }) => since > (backups?.restorable?.time ?? ''))
     .map((obstacle) => buildApiFinding(obstacle, backups?.latest?.memberNames));
   const { common, separate, readyHosts } = groupObstacles({ ...current, obstacles: ofHosts });
+  let outage: Finding | undefined;
   if (common.length > 0) {
     const hasBackupSince = common.every(({ at }) => at < (backups?.restorable?.time ?? ''));
-    const outage = hasBackupSince ? undefined : findEtcdOutage(common, backups?.latest?.memberNames);
+    outage = hasBackupSince ? undefined : findEtcdOutage(common, backups?.latest?.memberNames);
     yield outage ?? { ...buildBlockedFinding(common, []), severity: hasBackupSince ? 'warning' : 'critical' };
   }
   for (const obstacle of separate) {
@@ -93,7 +94,9 @@ export function* findReadinessProblems(
     const subject = obstacle.code.startsWith('etcd.') ? obstacle.host : `${obstacle.host}/local`;
     yield { ...buildBlockedFinding([obstacle], readyHosts), severity: 'warning', subject };
   }
-  yield* members.map(buildMemberFinding);
+  // An outage may need a recovery, which stops every member, so the advice to remove one must wait for its end.
+  for (const member of members)
+    yield { ...buildMemberFinding(member), ...(outage && member.fault === 'down' && { isConfirmed: false }) };
 }
 
 /** Only a further test confirms the finding, because etcd may have returned while no replica of the API was testing it. */
@@ -136,7 +139,7 @@ function buildMemberFinding({
         ...place,
         code: 'etcd.member-down',
         cause: `The etcd member ${host} does not answer.`,
-        remedy: `Start its host and etcd. If the host is permanently lost, run \`etcdctl member remove ${memberId}\`, which needs a quorum.`,
+        remedy: `If a recovery is running, wait for its end. Otherwise start the member's host and etcd. If the host is permanently lost, run \`etcdctl member remove ${memberId}\`, which needs a quorum.`,
       };
     case 'not-installed':
       return {

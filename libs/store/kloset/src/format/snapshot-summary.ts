@@ -165,11 +165,15 @@ export const summarySchema = z.object({
       linkTo: z.string().optional(),
       /** The file was encrypted for the owner key before it was attached. */
       encrypted: z.boolean().optional(),
+      /** Set for the manifest of an API server: the version of its image. */
+      kubernetesVersion: z.string().optional(),
     }),
   ),
   kubernetes: z
     .object({
       keys: count,
+      /** The newest version of the API servers' mirror pods during the backup, such as `1.34.3`. */
+      version: z.string().optional(),
       /**
        * The key prefixes of the API servers, such as `/registry`. Absent in early versions, which supported
        * only that prefix.
