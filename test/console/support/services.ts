@@ -102,7 +102,7 @@ export async function startServices(
   reaper.killOnExit(child.pid!);
   const closed = once(child, 'close');
   const address = `http://127.0.0.1:${port}`;
-  const ready = flags.includes('--demo') ? 'sign in with' : `${address}/docs`;
+  const ready = flags.includes('--demo') ? 'sign in with' : '/docs';
   let output = '';
   await new Promise<void>((resolve, reject) => {
     child.stderr.setEncoding('utf8').on('data', (text: string) => {

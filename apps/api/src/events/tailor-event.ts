@@ -1,4 +1,4 @@
-import { concernsPlatformTeam, PLATFORM_REMEDY } from '@etcd-kloset/health';
+import { toTeamTexts } from '@etcd-kloset/health';
 import { type CloudEvent, makeEvent, withClusterLabels } from '@etcd-kloset/jobs/internal';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 
@@ -23,7 +23,7 @@ export function tailorEvent(
         : {
             ...data,
             clusters: data.clusters.filter(maySee),
-            remedy: concernsPlatformTeam(data.code) ? PLATFORM_REMEDY : data.remedy,
+            ...toTeamTexts(data),
           };
     return withClusterLabels(makeEvent(type, narrowed, { id, source, time: new Date(time) }), findLabels);
   }

@@ -133,7 +133,8 @@ async function checkServices(
   const condition = buildTargetStatus(target, findings).conditions!.find(({ type }) => type === 'Protected')!;
   expect(condition).toMatchObject({ status: isCritical ? 'False' : 'True' });
   if (open?.problem.clusters.includes('prod') === true && open.problem.endedAt === undefined)
-    expect(condition.message).toContain(open.problem.remedy);
+    // The readers of a BackupTarget must not learn the address of the store.
+    expect(condition.message).toContain(open.problem.remedy.replaceAll(/ --store [^`]*`/g, '`'));
 }
 
 /** The cron job of the manual: its exit code, its JSON, and the alert rules on its text file. */

@@ -170,7 +170,7 @@ describe('a snapshot is a mismatch', () => {
 
 describe('a snapshot is unverified', () => {
   it.each<[string, MemberAnswer[], Partial<ProofBasis>, string]>([
-    ['when no member was asked', [source(), answer('2')], { scope: 'none' }, '--proof none'],
+    ['when no member was asked', [source(), answer('2')], { scope: 'none' }, 'proof: none'],
     ['when no member answered', [], {}, 'gave no hash'],
     ['when the member that was read did not answer', [answer('2'), answer('3')], {}, 'gave no hash'],
     [
@@ -186,7 +186,7 @@ describe('a snapshot is unverified', () => {
       '1 of 3 voters confirmed it, 2 are needed',
     ],
     ['when exactly half of the voters confirmed it', [source(), answer('2')], { voters: 4 }, '2 of 4 voters'],
-    ['when only its source was asked', [source()], { scope: 'source' }, '--proof source'],
+    ['when only its source was asked', [source()], { scope: 'source' }, 'proof: source'],
     [
       'when the other members have compacted past it',
       [source(), answer('2', { compacted: 9 }), answer('3', { compacted: 9 })],

@@ -3,7 +3,7 @@ import { type ClusterEvidence, type Evidence, type SnapshotEvidence } from './ev
 import { listProblems } from './list-problems.ts';
 import { PROBLEM_CODES } from './problem-kinds.ts';
 import { type Problem } from './problem.ts';
-import { concernsPlatformTeam, PLATFORM_REMEDY, toTeamProblems } from './team-problems.ts';
+import { concernsPlatformTeam, toTeamProblems } from './team-problems.ts';
 
 const now = new Date('2026-11-24T12:00:00Z');
 const ago = (minutes: number): string => new Date(+now - minutes * 60_000).toISOString();
@@ -94,7 +94,7 @@ function listEveryProblem(): Problem[] {
         unservedQueues: ['backups.main'],
         harmfulRules: ['A rule deletes it.'],
         locks: [{ cluster: 'old', until: ago(1) }],
-        oldKeys: [{ cluster: 'old', retiresAt: ago(-60) }],
+        oldKeys: [{ cluster: 'inherited', retiresAt: ago(-60) }],
         failedTasks: [{ task: 'prune', message: 'It failed.' }],
         copies: [{ from: 'other', late: ['old'], failed: [{ cluster: 'old' }] }],
       },
@@ -196,8 +196,13 @@ describe("a team's problems", () => {
     ).toEqual([]);
     for (const problem of problems.filter(({ code }) => concernsPlatformTeam(code)))
       expect({ ...formatAdvice(problem, THROUGH_API), action: problem.action }).toEqual({
-        remedy: PLATFORM_REMEDY,
+        remedy: 'The platform team has to fix this.',
       });
+  });
+
+  it("name no cluster in the texts of the installation's, because it may be another team's", () => {
+    const texts = problems.filter(({ code }) => concernsPlatformTeam(code)).map(({ cause }) => cause);
+    expect(texts.filter((text) => text.includes('inherited'))).toEqual([]);
   });
 
   it('include every kind that affects several clusters or none among those of the installation', () => {

@@ -43,5 +43,5 @@ export {
   type ProblemAction,
   type ProblemList,
 } from './problem.ts';
-export { concernsPlatformTeam, PLATFORM_REMEDY, toTeamProblems } from './team-problems.ts';
+export { concernsPlatformTeam, toTeamProblems, toTeamTexts } from './team-problems.ts';
 export { isUndoneByWriteBack } from './undone-deletion.ts';

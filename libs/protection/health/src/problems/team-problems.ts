@@ -17,14 +17,26 @@ const PLATFORM_KINDS: ReadonlySet<string> = new Set<ProblemCode>([
   'configuration.invalid',
 ]);
 
-export const PLATFORM_REMEDY = 'The platform team has to fix this.';
-
 /** @param code a problem's code. An event from a newer release can have an unknown one */
 export function concernsPlatformTeam(code: string): boolean {
   return (
     PLATFORM_KINDS.has(code) ||
     (Object.hasOwn(PROBLEM_KINDS, code) && PROBLEM_KINDS[code as ProblemCode].isOutage === true)
   );
+}
+
+/** The cause and the remedy that a team gets for a problem or its event. */
+export function toTeamTexts({
+  code,
+  cause,
+  remedy,
+}: Readonly<Record<'code' | 'cause' | 'remedy', string>>): Pick<Problem, 'cause' | 'remedy'> {
+  if (!concernsPlatformTeam(code)) return { cause, remedy };
+  return {
+    // This cause names the clusters of all teams.
+    cause: code === 'key.expiring' ? 'A key from before the last rotation is still in use.' : cause,
+    remedy: 'The platform team has to fix this.',
+  };
 }
 
 /** Puts the team's own problems first. The installation's follow with their consequences, and lose their steps. */
@@ -38,7 +50,7 @@ export function toTeamProblems(problems: readonly Problem[]): Problem[] {
   return [
     ...own,
     ...others.map((problem) =>
-      platformIds.has(problem.id) ? { ...problem, remedy: PLATFORM_REMEDY, action: undefined } : problem,
+      platformIds.has(problem.id) ? { ...problem, ...toTeamTexts(problem), action: undefined } : problem,
     ),
   ];
 }
