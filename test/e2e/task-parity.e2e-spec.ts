@@ -43,7 +43,7 @@ import {
   temporaryFolder,
 } from '@etcd-kloset/testing';
 import { runCommandLine } from '@etcd-kloset/cli/run';
-import { MaintenanceProcessor } from '@etcd-kloset/store-keeper';
+import { ClusterTaskRunner } from '@etcd-kloset/store-keeper';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -166,14 +166,10 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'the recur
     return output;
   }
 
-  async function runJobs(worker: MaintenanceProcessor): Promise<void> {
-    for (const task of ['locks', 'prune', 'check']) {
-      const job = {
-        data: { version: 1, store: 'main', task, onlyDue: true },
-        timestamp: Date.now(),
-        attemptsStarted: 1,
-      };
-      await worker.process(job as never, new AbortController().signal);
+  async function runJobs(worker: ClusterTaskRunner): Promise<void> {
+    for (const task of ['locks', 'prune', 'check'] as const) {
+      const data = { version: 1, store: 'main', task, folder: cluster.id } as const;
+      await worker.run({ data, updateData: () => Promise.resolve() }, new AbortController().signal);
     }
   }
 
@@ -221,7 +217,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'the recur
     expect((await listJournal(cluster)).length).toBeLessThan(31 * 8);
 
     await createBucket();
-    const worker = new MaintenanceProcessor(boot!);
+    const worker = new ClusterTaskRunner(boot!, 'main');
     for (let day = 0; day < 91; day += 3) {
       await backUp(day);
       await replicate([]);
@@ -245,7 +241,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'the recur
       setTime(25);
     };
     await prepare();
-    await runJobs(new MaintenanceProcessor(boot!));
+    await runJobs(new ClusterTaskRunner(boot!, 'main'));
     const undisturbed = await describeBucket();
     expect(undisturbed.kept.length).toBeLessThan(9);
 
@@ -257,7 +253,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'the recur
         if (/^(put|delete|lock) /.test(storage.requests.at(-1)!)) writes++;
         return writes > allowedWrites;
       };
-      await runJobs(new MaintenanceProcessor(boot!)).catch((error: unknown) => expect(error).toBe(KILLED));
+      await runJobs(new ClusterTaskRunner(boot!, 'main')).catch((error: unknown) =>
+        expect(String(error)).toContain(KILLED.message),
+      );
       wasKilled = writes > allowedWrites;
       const isChecked = [...storage.objects.keys()].some((name) => name.includes('/reports/'));
       kills = () => false;
@@ -282,7 +280,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'the recur
 
   const EXECUTORS: [string, () => () => Promise<unknown>][] = [
     ['setup', () => () => runUnit('cp1')],
-    ['the services', () => runJobs.bind(undefined, new MaintenanceProcessor(boot!))],
+    ['the services', () => runJobs.bind(undefined, new ClusterTaskRunner(boot!, 'main'))],
   ];
 
   it.each(EXECUTORS)('keep a lock period of one day despite false results, under %s', async (_, start) => {

@@ -5,6 +5,7 @@ import { backupCluster } from '@etcd-kloset/backup';
 import {
   addUniqueJob,
   type CloudEvent,
+  ClusterSchedule,
   drillsQueue,
   keys,
   lastRuns,
@@ -28,9 +29,9 @@ import {
 } from '@etcd-kloset/platform';
 import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
-import { pollUntil } from '@etcd-kloset/timing';
+import { HOUR_MS, pollUntil } from '@etcd-kloset/timing';
 import { DrillProcessor } from './drill.processor.ts';
-import { queueNextDrill } from './schedule-drills.ts';
+import { DrillScheduler } from './schedule-drills.ts';
 
 const tools = Promise.all([requireRedis(), requireEtcd('3.5')]);
 
@@ -125,7 +126,13 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
       await new Promise((resolve) => setTimeout(resolve, 50));
     await boot.redis.client.del(keys.kept(boot.redis.prefix, 'main'));
     await queue.remove(id);
-    await queueNextDrill(boot, queue, 'main', new Map());
+    const schedule = new ClusterSchedule(boot.redis, 'main', 'drill');
+    await boot.redis.client.del(schedule.key);
+    await new DrillScheduler(boot, 'main', queue).queueDueClusters(() => Promise.resolve(true));
+    // The job that has found the report sets the next look, which is later than the lease of a queued job.
+    await pollUntil(
+      async () => Number(await boot.redis.client.zscore(schedule.key, id)) > Date.now() + HOUR_MS,
+    );
     expect(await queue.getJobState(id)).toBe('unknown');
     await queue.close();
   });

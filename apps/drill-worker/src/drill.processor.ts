@@ -16,14 +16,13 @@ import {
 import { Inject, Injectable } from '@nestjs/common';
 import { type Job, type Worker } from 'bullmq';
 import { drillCluster } from './run-drill.ts';
-import { SCHEDULE_INTERVAL_MS, queueNextDrill } from './schedule-drills.ts';
+import { DrillScheduler, SCHEDULE_INTERVAL_MS } from './schedule-drills.ts';
 
-/** Processes the `drills.<store>` queue of each store whose owner key is configured, and queues a due drill whenever a queue is idle. */
+/** Processes the `drills.<store>` queue of each store whose owner key is configured, and queues the due drills. */
 @Injectable()
 export class DrillProcessor extends QueueProcessor {
   readonly #queues = openPerStoreQueues(this.boot, ({ store }) => drillsQueue(store));
-  readonly #nextLookAtMs = new Map<string, number>();
-  #scheduler: Rounds | undefined;
+  readonly #loops: Rounds[] = [];
   #lastToolsError: string | undefined;
 
   constructor(@Inject(BOOT) boot: Boot) {
@@ -57,45 +56,38 @@ export class DrillProcessor extends QueueProcessor {
         advice: 'Set stores.NAME.identityFile or stores.NAME.passphraseFile for this service.',
       });
     }
-    const drillSchedulingLoop = startBackgroundLoop(
-      { name: 'drills', log, everyMs: SCHEDULE_INTERVAL_MS },
-      () => this.#queueDueDrills(storeNames),
-    );
-    this.#scheduler = drillSchedulingLoop;
-    shutdownController.asked.addEventListener('abort', () => void drillSchedulingLoop.stop());
     return storeNames.map((store) => {
       const queueName = drillsQueue(store);
       log.info('Running drills for a store.', { store, queue: queueName });
+      const scheduler = new DrillScheduler(this.boot, store, this.#queues.getQueue(store));
+      const loop = startBackgroundLoop(
+        { name: `drills of ${store}`, log, everyMs: SCHEDULE_INTERVAL_MS },
+        async () => {
+          if (!stores.config(store).maintenance.paused)
+            await scheduler.queueDueClusters(() => this.#hasEtcdBinaries());
+        },
+      );
+      this.#loops.push(loop);
+      shutdownController.asked.addEventListener('abort', () => void loop.stop());
       const worker = startQueueWorker<typeof queueName, unknown>(
         this.boot,
         queueName,
         QUEUE_POLICIES.drills.concurrency,
-        (job, _token, signal) => this.process(job, signal),
+        (job, _token, signal) =>
+          job.data.onlyDue === true ? scheduler.queueDrillIfDue(job.data) : this.process(job, signal),
       );
-      for (const eventName of ['completed', 'failed'] as const)
-        worker.on(eventName, () => drillSchedulingLoop.wake());
+      for (const eventName of ['active', 'completed', 'failed'] as const)
+        worker.on(eventName, () => loop.wake());
       return worker;
     });
   }
 
   protected async close(): Promise<void> {
-    await this.#scheduler?.stop();
+    await Promise.all(this.#loops.map((loop) => loop.stop()));
     await this.#queues.close();
   }
 
-  async #queueDueDrills(storeNames: readonly string[]): Promise<void> {
-    if (storeNames.length === 0 || !(await this.#hasEtcdBinaries())) return;
-    const unpausedStoreNames = storeNames.filter((name) => !this.boot.stores.config(name).maintenance.paused);
-    // One store that fails, or whose key file is missing, must not stop the drills of the others.
-    const results = await Promise.allSettled(
-      unpausedStoreNames.map((name) =>
-        queueNextDrill(this.boot, this.#queues.getQueue(name), name, this.#nextLookAtMs),
-      ),
-    );
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
-  }
-
-  /** Whether etcd and etcdutl are available. This is checked in every round, because they can be installed later. */
+  /** Whether etcd and etcdutl are available. This is checked repeatedly, because they can be installed later. */
   async #hasEtcdBinaries(): Promise<boolean> {
     const { etcd: etcdPath, etcdutl: etcdutlPath } = this.boot.config.workers.drill;
     try {

@@ -2,7 +2,12 @@ import { hash, randomBytes } from 'node:crypto';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describeError } from '@etcd-kloset/errors';
-import { lastRuns, type MaintenanceJob } from '@etcd-kloset/jobs/internal';
+import {
+  type ClusterTask,
+  lastRuns,
+  type MaintenanceJob,
+  MaintenanceRound,
+} from '@etcd-kloset/jobs/internal';
 import {
   chunkName,
   clusterByName,
@@ -41,8 +46,10 @@ import {
 } from '@etcd-kloset/testing';
 import { mapConcurrently, pollUntil } from '@etcd-kloset/timing';
 import { pinSnapshot } from '@etcd-kloset/retention';
-import { type Job } from 'bullmq';
+import { ClusterTaskRunner } from './cluster-task-runner.ts';
+import { executePinOrAcceptOrder } from './execute-pin-or-accept-order.ts';
 import { MaintenanceProcessor } from './maintenance.processor.ts';
+import { recordTotals } from './record-totals.ts';
 
 const folder = temporaryFolder();
 const file = (name: string): string => path.join(folder, name);
@@ -214,6 +221,23 @@ await describeWith(
       }
     }
 
+    /** @returns why the prune has stopped, or '' */
+    async function runTask(boot: Boot, task: ClusterTask): Promise<string> {
+      const folder = made.ring.getClusterId('prod');
+      const round = new MaintenanceRound(boot.redis, 'main', task);
+      await round.setClusters(new Set([folder]));
+      await round.requestAll('test');
+      await new ClusterTaskRunner(boot, 'main').run(
+        {
+          data: { version: 1, store: 'main', task, folder, cluster: 'prod' },
+          updateData: () => Promise.resolve(),
+        },
+        new AbortController().signal,
+      );
+      const { totals } = await recordTotals(boot, 'main', task, (await round.close(Date.now()))!);
+      return totals && 'stopped' in totals && totals.stopped.length > 0 ? JSON.stringify(totals.stopped) : '';
+    }
+
     /** @returns the failure that the job reports, or '' */
     function runJob(
       bucket: string,
@@ -236,22 +260,15 @@ await describeWith(
               ...about,
               signature: signMaintenanceOrder(api, { ...about, store: made.bundle.store, task }),
             };
-      const job = {
-        data: { version: 1, store: 'main', task, order },
-        timestamp: Date.now(),
-        attemptsStarted: 1,
-        updateData: () => Promise.resolve(),
-      };
+      const { signal } = new AbortController();
       return withWorker(
         bucket,
         keys,
-        async (worker) => {
+        async (_worker, boot) => {
           try {
-            const result = (await worker.process(
-              job as unknown as Job<MaintenanceJob>,
-              new AbortController().signal,
-            )) as { stopped?: unknown[] } | undefined;
-            return result?.stopped?.length ? JSON.stringify(result.stopped) : '';
+            if (task === 'prune' || task === 'check' || task === 'locks') return await runTask(boot, task);
+            await executePinOrAcceptOrder(boot, 'main', task, order!, signal);
+            return '';
           } catch (error) {
             return describeError(error);
           }
@@ -300,8 +317,10 @@ await describeWith(
         await minio.setQuota(bucket, 1);
         await new FullStores(handle).markFull('main', new StorageError('storage.full', 'The store is full.'));
         worker.onApplicationBootstrap();
-        await pollUntil(async () => (await lastRuns(handle, 'main')).prune !== undefined);
-        return (await lastRuns(handle, 'main')).prune;
+        return pollUntil(async () => {
+          const { prune } = await lastRuns(handle, 'main');
+          return prune?.removed === 1 && prune;
+        });
       });
       expect(run).toMatchObject({ removed: 1, freed: { objects: 2 }, stopped: [] });
       expect(await list(bucket)).not.toContain('/chunks/');

@@ -40,6 +40,7 @@ import {
 import { openStorage, type Storage, StorageError } from '@etcd-kloset/storage';
 import { readLastResult } from '@etcd-kloset/tasks';
 import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
+import { ClusterMaintainer } from './maintain-cluster.ts';
 import { MaintenanceProcessor } from './maintenance.processor.ts';
 
 const folder = temporaryFolder();
@@ -243,14 +244,18 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     expect(held('wiped')).toEqual([ids[0], ids[5]]);
   });
 
-  it('stores the failure of a whole job for the clusters that it left undone, until a run succeeds', async () => {
+  it('stores the failure of a job that cannot start its task, until a run succeeds', async () => {
     await backUp('undone', 1);
     const open = (name: string) => clusterByName(made.store, made.ring, name);
     const readResults = async (name: string) => readTaskResults(open(name), await listJournal(open(name)));
     const failure = { code: 'storage.unsupported', message: 'The server rejects the request.' } as const;
     const failingJobs = jest
-      .spyOn(MaintenanceProcessor.prototype, 'process')
-      .mockImplementation(() => Promise.reject(new StorageError(failure.code, failure.message)));
+      .spyOn(ClusterMaintainer.prototype, 'maintain')
+      .mockImplementation(({ cluster = '' }) =>
+        cluster === 'undone'
+          ? Promise.reject(new StorageError(failure.code, failure.message))
+          : Promise.resolve({ name: cluster, run: undefined, nextDelayMs: HOUR_MS }),
+      );
     await start({});
     const { failed } = await until(
       () => lastRuns(boot.redis, 'main'),
@@ -290,6 +295,10 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
       (runs) => (runs.failed.prune ?? runs.prune) !== undefined,
     );
     expect(failed.prune).toMatchObject({ error: { code: 'storage.unsupported' }, isStored: true });
+    await until(
+      () => Promise.resolve(held('beside')),
+      ({ length }) => length === 1,
+    );
     expect([held('broken'), held('beside')]).toEqual([brokenIds, ids.slice(-1)]);
     expect(await readTaskResults(broken, await listJournal(broken))).toMatchObject({
       retention: { body: { failure: { code: 'storage.unsupported' } } },

@@ -1,92 +1,56 @@
 import {
+  type ClusterTask,
+  type ClusterTaskJob,
+  clusterTasksQueue,
+  formatFailure,
   type MaintenanceJob,
-  QUEUE_POLICIES,
-  addUniqueJob,
   maintenanceQueue,
+  MaintenanceRound,
   parseJobFailure,
+  QUEUE_POLICIES,
 } from '@etcd-kloset/jobs/internal';
 import {
   BOOT,
-  type Background,
   type Boot,
-  FullStores,
-  QueueProcessor,
-  type StoreConfig,
   isStoreOutage,
-  startBackgroundLoop,
-  recordOutageAndGetDeadline,
   makeOutageRetryableUntil,
   openPerStoreQueues,
+  QueueProcessor,
+  recordOutageAndGetDeadline,
+  type Rounds,
+  startBackgroundLoop,
   startQueueWorker,
 } from '@etcd-kloset/platform';
-import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
-import { type Executor } from '@etcd-kloset/tasks';
-import { DAY_MS } from '@etcd-kloset/timing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
-import { type Job, type Worker } from 'bullmq';
+import { type Job, UnrecoverableError, type Worker } from 'bullmq';
+import { ClusterTaskRunner } from './cluster-task-runner.ts';
 import { executePinOrAcceptOrder } from './execute-pin-or-accept-order.ts';
-import { maintainStore, type ScheduledJob } from './maintain-store.ts';
-import { recordJobFailure } from './record-job-failure.ts';
+import { MaintenanceScheduler } from './maintenance-scheduler.ts';
 import { recordTotals } from './record-totals.ts';
+import { SCHEDULE_INTERVAL_MS } from './task-intervals.ts';
+import { withSlotFreedIfSilent } from './worker-slots.ts';
 
-const SCHEDULE_INTERVAL_MS = 60_000;
-/** A failed task is retried after this time at the latest. */
-const RETRY_FAILED_AFTER_MS = 3_600_000;
-/** A full store is pruned this often, because its backups wait for the space. */
-const FULL_STORE_PRUNE_MS = 15 * 60_000;
+const REQUEST_POLL_MS = 250;
 
-/** Processes the `keeping.<store>` queues, and queues the jobs that run the due tasks. Each has a fixed job id, so any number of replicas run it once. */
+interface ServedStore {
+  readonly scheduler: MaintenanceScheduler;
+  readonly loop: Rounds;
+}
+
+/** Processes the requests in the `keeping.<store>` queues, and the tasks of single clusters in the `tasks.<store>` queues. */
 @Injectable()
 export class MaintenanceProcessor extends QueueProcessor {
-  readonly #queues = openPerStoreQueues(this.boot, ({ store }) => maintenanceQueue(store));
-  /** The stores whose missing key file has been logged. */
-  readonly #storesWarnedOfMissingKey = new Set<string>();
-  readonly #locksExtendedAtMs = new Map<string, number>();
-  readonly #startedAtMs = Date.now();
-  #scheduler: Background | undefined;
+  readonly #requestQueues = openPerStoreQueues(this.boot, ({ store }) => maintenanceQueue(store));
+  readonly #taskQueues = openPerStoreQueues(this.boot, ({ store }) => clusterTasksQueue(store));
+  readonly #loops: Rounds[] = [];
 
   constructor(@Inject(BOOT) boot: Boot) {
     super(boot);
   }
 
-  async process(job: Job<MaintenanceJob, unknown>, signal: AbortSignal): Promise<unknown> {
-    const { store, task, order: signedPinOrAcceptOrder } = job.data;
-    try {
-      if (task === 'prune' || task === 'check' || task === 'locks') {
-        // A check that is retried keeps its start, because the retry skips the clusters that it has finished.
-        const startedAt = new Date(task === 'check' ? job.timestamp : Date.now()).toISOString();
-        const clusters = await maintainStore(this.boot, {
-          store,
-          job: task,
-          executor: this.#describeExecutor(job, task),
-          locksExtendedAtMs: this.#locksExtendedAtMs,
-          signal,
-        });
-        return await recordTotals(this.boot, { store, job: task, startedAt, clusters });
-      }
-      await executePinOrAcceptOrder(
-        this.boot,
-        store,
-        task,
-        signedPinOrAcceptOrder!,
-        signal,
-        job.data.requestedBy,
-      );
-    } catch (error) {
-      if (!isStoreOutage(error)) throw error;
-      throw makeOutageRetryableUntil(
-        error,
-        await recordOutageAndGetDeadline(job, this.boot.config.limits.storeOutage),
-      );
-    }
-    // Accepting a cluster's snapshots resumes retention, so prune now instead of at the next scheduled time.
-    if (task === 'accept')
-      await addUniqueJob(this.#queues.getQueue(store), 'prune', { version: 1, store, task: 'prune' });
-    return undefined;
-  }
-
   protected startWorkers(): Worker[] {
-    const { config, log, shutdownController, stores } = this.boot;
+    const { config, log, stores } = this.boot;
     const storesToServe = (config.workers.maintenance.stores ?? stores.names)
       .map((name) => stores.config(name))
       .filter(
@@ -97,93 +61,117 @@ export class MaintenanceProcessor extends QueueProcessor {
         advice: 'Create one with `etcd-kloset keys maintenance`, and set stores.NAME.maintenanceKeyFile.',
       });
     }
-    const scheduler = startBackgroundLoop(
-      { name: 'maintenance schedule', log, everyMs: SCHEDULE_INTERVAL_MS },
-      async () => {
-        for (const store of storesToServe) await this.#scheduleStoreMaintenance(store);
-      },
-    );
-    this.#scheduler = scheduler;
-    shutdownController.asked.addEventListener('abort', () => void scheduler.stop());
-    return storesToServe.map(({ name: store }) => {
-      const queueName = maintenanceQueue(store);
-      log.info('Maintaining a store.', { store, queue: queueName });
-      const worker = startQueueWorker<typeof queueName, unknown>(
-        this.boot,
-        queueName,
-        QUEUE_POLICIES.keeping.concurrency,
-        (job, _token, signal) => this.process(job, signal),
-      );
-      worker.on('failed', (job) => void this.#recordFinalFailure(job));
-      return worker;
-    });
+    return storesToServe.flatMap(({ name }) => this.#serveStore(name));
   }
 
   protected async close(): Promise<void> {
-    await this.#scheduler?.stop();
-    await this.#queues.close();
+    await Promise.all(this.#loops.map((loop) => loop.stop()));
+    await Promise.all([this.#requestQueues.close(), this.#taskQueues.close()]);
   }
 
-  /** This also covers a job that BullMQ gave up because it kept losing its worker. */
-  async #recordFinalFailure(job: Job<MaintenanceJob, unknown> | undefined): Promise<void> {
-    const error = job?.finishedOn === undefined ? undefined : parseJobFailure(job);
-    if (job === undefined || error === undefined) return;
-    const { store, task } = job.data;
-    this.boot.log.warn('A maintenance task failed.', { store, task, error });
-    if (task !== 'prune' && task !== 'check') return;
-    await recordJobFailure(this.boot, store, task, this.#describeExecutor(job, task), {
-      startedAt: new Date(job.processedOn ?? job.timestamp).toISOString(),
-      finishedAt: new Date(job.finishedOn!).toISOString(),
-      error,
+  #serveStore(store: string): Worker[] {
+    const { log, shutdownController } = this.boot;
+    const [requestQueueName, taskQueueName] = [maintenanceQueue(store), clusterTasksQueue(store)];
+    log.info('Maintaining a store.', { store, queue: requestQueueName });
+    const scheduler = new MaintenanceScheduler(this.boot, store, {
+      requests: this.#requestQueues.getQueue(store),
+      tasks: this.#taskQueues.getQueue(store),
     });
+    const loop = startBackgroundLoop(
+      { name: `maintenance schedule of ${store}`, log, everyMs: SCHEDULE_INTERVAL_MS },
+      () => scheduler.advance(),
+    );
+    this.#loops.push(loop);
+    shutdownController.asked.addEventListener('abort', () => void loop.stop());
+
+    const requestWorker = startQueueWorker<typeof requestQueueName, unknown>(
+      this.boot,
+      requestQueueName,
+      QUEUE_POLICIES.keeping.concurrency,
+      (job, _token, signal) => this.#processRequest(job, { scheduler, loop }, signal),
+    );
+    requestWorker.on('failed', (job) => {
+      if (job?.finishedOn === undefined) return;
+      log.warn('A maintenance task failed.', { store, task: job.data.task, error: parseJobFailure(job) });
+    });
+
+    const runner = new ClusterTaskRunner(this.boot, store);
+    const taskWorker: Worker<ClusterTaskJob, unknown> = startQueueWorker<typeof taskQueueName, unknown>(
+      this.boot,
+      taskQueueName,
+      QUEUE_POLICIES.tasks.concurrency,
+      (job, _token, signal) =>
+        withSlotFreedIfSilent(taskWorker, (onRequest) => runner.run(job, signal, onRequest)),
+    );
+    for (const eventName of ['active', 'completed'] as const) taskWorker.on(eventName, () => loop.wake());
+    taskWorker.on('failed', (job) => void this.#recordAbandonedJob(runner, job).finally(() => loop.wake()));
+    return [requestWorker, taskWorker];
   }
 
-  #describeExecutor(
-    { data, timestamp, attemptsStarted }: Job<MaintenanceJob, unknown>,
-    task: ScheduledJob,
-  ): Executor {
-    const store = this.boot.stores.config(data.store);
-    const { pruneEvery, checkWithin } = store.maintenance;
-    // A requested job runs for every cluster, and its retry skips those that it has finished.
-    const requestedAtMs = attemptsStarted > 1 ? timestamp : Infinity;
-    const restartedAtMs = task === 'prune' ? this.#startedAtMs : 0;
-    return {
-      looksEveryMs: getJobIntervals(store)[task],
-      defaults: { pruneEveryMs: pruneEvery, checkWithinMs: checkWithin },
-      configuredAtMs: data.onlyDue === true ? restartedAtMs : requestedAtMs,
-    };
-  }
-
-  async #scheduleStoreMaintenance(store: StoreConfig): Promise<void> {
-    const { log, redis, stores } = this.boot;
-    if (stores.hasKeyFor(store.name, 'keep')) {
-      this.#storesWarnedOfMissingKey.delete(store.name);
-      const isStoreFull = (await new FullStores(redis).get(store.name)) !== undefined;
-      for (const [task, intervalMs] of Object.entries(getJobIntervals(store)) as [ScheduledJob, number][]) {
-        // Locks are extended even while maintenance is paused, because they would otherwise expire.
-        if (task === 'locks' ? !STORAGE_BACKENDS[store.kind].isBucket : store.maintenance.paused) continue;
-        const isUrgent = task === 'prune' && isStoreFull;
-        const waitMs = Math.min(intervalMs, isUrgent ? FULL_STORE_PRUNE_MS : Infinity);
-        await addUniqueJob(
-          this.#queues.getQueue(store.name),
-          task,
-          { version: 1, store: store.name, task, onlyDue: !isUrgent },
-          ({ timestamp, finishedOn = 0 }, state) =>
-            Date.now() <
-            (state === 'failed' ? finishedOn + Math.min(waitMs, RETRY_FAILED_AFTER_MS) : timestamp + waitMs),
-        );
-      }
-    } else if (!this.#storesWarnedOfMissingKey.has(store.name)) {
-      this.#storesWarnedOfMissingKey.add(store.name);
-      log.warn('A store is neither pruned nor checked, because its key file is missing.', {
-        store: store.name,
-        advice: `Mount the file that stores.${store.name}.maintenanceKeyFile names.`,
-      });
+  async #processRequest(
+    job: Job<MaintenanceJob, unknown>,
+    served: ServedStore,
+    signal: AbortSignal,
+  ): Promise<unknown> {
+    const { store, task, order, requestedBy, onlyDue } = job.data;
+    const request = `${job.id!} ${job.timestamp}`;
+    const isOrder = task !== 'prune' && task !== 'check' && task !== 'locks';
+    try {
+      if (isOrder) await executePinOrAcceptOrder(this.boot, store, task, order!, signal, requestedBy);
+      else await served.scheduler.survey();
+    } catch (error) {
+      if (!isStoreOutage(error)) throw error;
+      throw makeOutageRetryableUntil(
+        error,
+        await recordOutageAndGetDeadline(job, this.boot.config.limits.storeOutage),
+      );
     }
+    if (!isOrder && onlyDue !== true) return this.#runForAllClusters(store, task, request, served, signal);
+    // Accepting a cluster's snapshots resumes retention, so prune now instead of at the next scheduled time.
+    if (task === 'accept')
+      await new MaintenanceRound(this.boot.redis, store, 'prune').requestOne(request, order!.folder);
+    served.loop.wake();
+    return undefined;
   }
-}
 
-/** How often each job looks for the clusters whose task is due, as the timers of `setup` do. */
-function getJobIntervals({ maintenance }: StoreConfig): Record<ScheduledJob, number> {
-  return { locks: DAY_MS / 4, prune: maintenance.pruneEvery, check: DAY_MS };
+  /** Waits while all workers run the task. @returns the totals @throws the failure of a cluster */
+  async #runForAllClusters(
+    store: string,
+    task: ClusterTask,
+    request: string,
+    served: ServedStore,
+    signal: AbortSignal,
+  ): Promise<unknown> {
+    const round = new MaintenanceRound(this.boot.redis, store, task);
+    await round.requestAll(request);
+    await pollUntil(
+      async () => {
+        served.loop.wake();
+        return !(await round.hasOpenRequests());
+      },
+      { intervalMs: REQUEST_POLL_MS, signal },
+    );
+    const closed = await round.close(Number.MAX_SAFE_INTEGER);
+    // Another request has closed the round, or Redis has lost it. Nothing shows that the task has succeeded.
+    if (closed === undefined) {
+      await served.scheduler.survey();
+      return this.#runForAllClusters(store, task, request, served, signal);
+    }
+    const { totals, error } = await recordTotals(this.boot, store, task, closed);
+    if (error !== undefined) throw new UnrecoverableError(formatFailure(error));
+    return totals;
+  }
+
+  /** BullMQ gives up a job that keeps losing its worker, so the job cannot report that itself. */
+  async #recordAbandonedJob(
+    runner: ClusterTaskRunner,
+    job: Job<ClusterTaskJob, unknown> | undefined,
+  ): Promise<void> {
+    const error = job?.finishedOn === undefined ? undefined : parseJobFailure(job);
+    if (job === undefined || error?.code !== 'job.stalled') return;
+    const startedAt = new Date(job.timestamp).toISOString();
+    await runner
+      .fail(job.data, { startedAt, finishedAt: new Date().toISOString(), error })
+      .catch((cause: unknown) => this.boot.log.warn('Could not record a failed task.', { error: cause }));
+  }
 }

@@ -2,6 +2,7 @@ import {
   backupsQueue,
   CHUNKS_QUEUE,
   copiesQueue,
+  clusterTasksQueue,
   drillsQueue,
   maintenanceQueue,
   putsQueue,
@@ -71,6 +72,7 @@ export function registerStoreAndQueueGauges(
     ...stores.names.flatMap((store) => [
       backupsQueue(store),
       maintenanceQueue(store),
+      clusterTasksQueue(store),
       drillsQueue(store),
       putsQueue({ store, kind: stores.config(store).kind }),
     ]),

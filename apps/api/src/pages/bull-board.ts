@@ -54,9 +54,9 @@ function createQueueAdapters(queues: Queues): BullMQAdapter[] {
     ...queues.webhooks.configured.map((queue) => new BullMQAdapter(queue)),
     ...[
       queues.thaws,
-      ...[queues.backups, queues.copies, queues.maintenance, queues.drills].flatMap((queuesByStore) => [
-        ...queuesByStore.values(),
-      ]),
+      ...[queues.backups, queues.copies, queues.maintenance, queues.clusterTasks, queues.drills].flatMap(
+        (queuesByStore) => [...queuesByStore.values()],
+      ),
       ...queues.chunks,
     ].map((queue) => new BullMQAdapter(queue, { readOnlyMode: true, allowRetries: false })),
   ];

@@ -3,6 +3,8 @@ import {
   CHUNKS_QUEUE,
   copiesQueue,
   type CopiesQueue,
+  clusterTasksQueue,
+  type ClusterTasksQueue,
   drillsQueue,
   type DrillsQueue,
   type JobData,
@@ -41,6 +43,7 @@ export class Queues implements OnApplicationShutdown {
   readonly copies: ReadonlyMap<string, CopyJobQueue>;
   /** The maintenance and drill queues, by store name. */
   readonly maintenance: ReadonlyMap<string, JobQueue<MaintenanceQueue>>;
+  readonly clusterTasks: ReadonlyMap<string, JobQueue<ClusterTasksQueue>>;
   readonly drills: ReadonlyMap<string, JobQueue<DrillsQueue>>;
   /** The chunk and put queues. The API only inspects them. */
   readonly chunks: readonly JobQueue[];
@@ -68,6 +71,9 @@ export class Queues implements OnApplicationShutdown {
     this.maintenance = new Map(
       boot.stores.names.map((store) => [store, openQueue(redis, maintenanceQueue(store), options)]),
     );
+    this.clusterTasks = new Map(
+      boot.stores.names.map((store) => [store, openQueue(redis, clusterTasksQueue(store), options)]),
+    );
     this.drills = new Map(
       boot.stores.names.map((store) => [store, openQueue(redis, drillsQueue(store), options)]),
     );
@@ -80,9 +86,13 @@ export class Queues implements OnApplicationShutdown {
   }
 
   async onApplicationShutdown(): Promise<void> {
-    const perStoreQueues = [this.backups, this.copies, this.maintenance, this.drills].flatMap((queues) => [
-      ...queues.values(),
-    ]);
+    const perStoreQueues = [
+      this.backups,
+      this.copies,
+      this.maintenance,
+      this.clusterTasks,
+      this.drills,
+    ].flatMap((queues) => [...queues.values()]);
     await Promise.all(
       [this.requests, this.thaws, this.webhooks, ...perStoreQueues, ...this.chunks].map((queue) =>
         queue.close(),

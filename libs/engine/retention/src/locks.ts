@@ -3,8 +3,7 @@ import {
   type DecideLocks,
   type ExtendedLocks,
   type ExtendOptions,
-  changeLogPrefix,
-  ignoreObjectError,
+  hasChangeLog,
   isAboutPin,
   isChangeLogNeededAt,
   lockNeededObjects,
@@ -110,15 +109,10 @@ async function findLapsedIds(
 ): Promise<string[]> {
   const listed = history.snapshots.filter(({ id, state }) => state === 'listed' && !needed.snapshots.has(id));
   if (listed.length === 0) return [];
-  const findFirstSegment = async (): Promise<boolean> => {
-    for await (const _object of cluster.store.storage.list(changeLogPrefix(cluster.id), { signal }))
-      return true;
-    return false;
-  };
-  const hasChangeLog = (await ignoreObjectError(findFirstSegment(), signal)) ?? true;
+  const mayHaveChangeLog = (await hasChangeLog(cluster, signal)) ?? true;
   // Only the whole change log would show which snapshots of a recovery window are its bases.
   const isNeeded = ({ snapshots, changeLog }: Needed, { id, time }: HistorySnapshot): boolean =>
-    snapshots.has(id) || (hasChangeLog && isChangeLogNeededAt(changeLog, +time));
+    snapshots.has(id) || (mayHaveChangeLog && isChangeLogNeededAt(changeLog, +time));
   // A run under another policy shows nothing.
   const policyArrivedAt = decisions.stored.history.at(-1)?.storedAt ?? new Date(0);
   const lastRun =

@@ -16,7 +16,7 @@ import {
   ignoreObjectError,
   isExtraBaseSnapshot,
   JOURNAL_TOLERANCE_MS,
-  listClustersWithChangeLog,
+  hasChangeLog,
   listJournal,
   listWithinMemoryLimit,
   parseObjectName,
@@ -149,11 +149,9 @@ async function readCompletely(
   const journal = { since, digest: digestJournal(await listJournal(cluster, { since })) };
   const objects = await listObjects(cluster, { prefix: clusterPrefix(cluster.id) });
   const changeLog = await readChangeLogPosition(cluster, now);
-  const hasChangeLog =
-    changeLog.objects.length > 0 ||
-    (await listClustersWithChangeLog(cluster.store))?.has(cluster.id) === true;
+  const isChangeLogStored = changeLog.objects.length > 0 || (await hasChangeLog(cluster)) === true;
   const lostNames = previous && (await listLostRecords(cluster, previous.snapshots));
-  const stored = await readStoredEvidence(cluster, hasChangeLog, { ...options, lostNames });
+  const stored = await readStoredEvidence(cluster, isChangeLogStored, { ...options, lostNames });
   await recordTampering(cluster, stored.operations?.tampering?.object, now);
   const recordPrefix = snapshotRecordName(cluster.id, '');
   const watched =

@@ -20,12 +20,15 @@ import {
   type ClusterOverrides,
   resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
+import { findSpreadDueTimeMs } from './spread-tasks.ts';
 import { type TaskIntervals, TASKS, type MaintenanceTask } from './task-table.ts';
 
 /** A host or a worker that runs tasks. */
 export interface Executor {
   /** How often it looks for due tasks. It runs a task at the look that is closest to the due time. */
   readonly looksEveryMs: number;
+  /** Whether it serves many clusters, and therefore gives each its own time within a task's interval. */
+  readonly spreadsTasks?: boolean | undefined;
   /** Its strongest key. Default: the key with which the cluster was opened. */
   readonly role?: KeyRole | undefined;
   /** The intervals for a cluster without a stored policy. */
@@ -34,6 +37,8 @@ export interface Executor {
   readonly overrides?: ClusterOverrides | undefined;
   /** When its settings or credentials last changed. Earlier results do not show that they work. */
   readonly configuredAtMs?: number | undefined;
+  /** When its process started. It repeats the tasks that failed before, because the restart may have removed the cause. */
+  readonly startedAtMs?: number | undefined;
   /** When it last extended the cluster's locks itself. */
   readonly extendedLocksAtMs?: number | undefined;
 }
@@ -49,6 +54,8 @@ export interface TaskSchedule {
   readonly intervals: TaskIntervals;
   /** How long until a task is due. It is infinite if the executor's key is too weak, or the policy omits the task. @throws StorageError */
   readonly findDelayMs: (task: MaintenanceTask) => Promise<number>;
+  /** How long until a task is due again, if this executor has run it just now. */
+  readonly findDelayAfterRunMs: (task: MaintenanceTask, hasFailed: boolean) => number;
   /** @throws StorageError */
   readonly isDue: (task: MaintenanceTask) => Promise<boolean>;
 }
@@ -72,9 +79,17 @@ export async function readTaskSchedule(cluster: Cluster, executor: Executor): Pr
   const { hasRules } = resolveClusterPolicy(cluster, stored, executor.overrides);
   const ownExtensionMs = Math.min(OWN_EXTENSION_DAYS, (policy?.lock?.days ?? Infinity) / 4) * 86_400_000;
   const nowMs = await readClockMs(cluster);
-  const findDelayMs = async (task: MaintenanceTask): Promise<number> => {
-    const { key, intervalMs, retryMs } = TASKS[task];
-    if (!isAtLeastAsStrong(role, key)) return Infinity;
+  const findDueTimeMs = (task: MaintenanceTask, ranAtMs: number, hasFailed: boolean): number => {
+    const { intervalMs, retryMs, job = task } = TASKS[task];
+    return Math.min(
+      executor.spreadsTasks === true
+        ? findSpreadDueTimeMs(`${cluster.id} ${job}`, ranAtMs, intervalMs(intervals))
+        : ranAtMs + intervalMs(intervals),
+      hasFailed ? ranAtMs + retryMs : Infinity,
+    );
+  };
+  const readDelayMs = async (task: MaintenanceTask): Promise<number> => {
+    if (!isAtLeastAsStrong(role, TASKS[task].key)) return Infinity;
     if (task === 'retention' && policy !== undefined && !hasRules) return Infinity;
     const last = await readLastResult(cluster, journal, task);
     // A result that is dated in the future comes from a wrong clock.
@@ -82,17 +97,25 @@ export async function readTaskSchedule(cluster: Cluster, executor: Executor): Pr
     const ranAtMs = task === 'locks' ? Math.max(last.timeMs, extendedLocksAtMs ?? 0) : last.timeMs;
     const policyChangedAtMs = task === 'check' || task === 'drill' ? 0 : +(stored.history.at(-1)?.time ?? 0);
     if (ranAtMs < Math.max(configuredAtMs, policyChangedAtMs)) return -Infinity;
+    if (last.hasFailed && ranAtMs < (executor.startedAtMs ?? 0)) return -Infinity;
     const dueAtMs = Math.min(
-      ranAtMs + intervalMs(intervals),
-      last.hasFailed ? ranAtMs + retryMs : Infinity,
+      findDueTimeMs(task, ranAtMs, last.hasFailed),
       task === 'locks' ? (extendedLocksAtMs ?? configuredAtMs) + ownExtensionMs : Infinity,
     );
     return dueAtMs - nowMs;
   };
+  const delaysMs: Partial<Record<MaintenanceTask, Promise<number>>> = {};
+  const findDelayMs = (task: MaintenanceTask): Promise<number> => (delaysMs[task] ??= readDelayMs(task));
+  const clockOffsetMs = nowMs - Date.now();
   return {
     policy,
     intervals,
     findDelayMs,
+    findDelayAfterRunMs(task, hasFailed) {
+      const ranAtMs = Date.now() + clockOffsetMs;
+      const delayMs = findDueTimeMs(task, ranAtMs, hasFailed) - ranAtMs;
+      return task === 'locks' ? Math.min(delayMs, ownExtensionMs) : delayMs;
+    },
     isDue: async (task) => (await findDelayMs(task)) <= looksEveryMs / 2,
   };
 }

@@ -27,6 +27,8 @@ export interface Maintainer extends TaskRunner {
     task: MaintenanceTask,
     schedule: TaskSchedule | undefined,
   ) => boolean | Promise<boolean>;
+  /** Receives the schedule, if it can be read. */
+  readonly onSchedule?: (schedule: TaskSchedule, enabledTasks: readonly MaintenanceTask[]) => void;
 }
 
 export interface TaskRun extends TaskOutcome {
@@ -57,6 +59,7 @@ export async function runDueTasks(maintainer: Maintainer): Promise<TaskRun[]> {
     const enabled = await listEnabledTasks(schedule);
     const due: MaintenanceTask[] = [];
     for (const task of enabled) if (await schedule.isDue(task)) due.push(task);
+    maintainer.onSchedule?.(schedule, enabled);
     return { enabled, due, intervals: schedule.intervals };
   });
   const enabled = found?.enabled ?? (await listEnabledTasks());

@@ -120,8 +120,7 @@ async function prune(
 ): Promise<TaskOutcome> {
   const { overrides, dryRun = false, skipsPolicyGrace, pruneRound: round } = settings;
   const options = { clusterIds: new Set([id]), overrides, dryRun, skipsPolicyGrace, round, signal };
-  const [pruned] = (await runPruneTask(store, ring, options, report.warn)).clusters;
-  if (pruned === undefined) return {};
+  const pruned = (await runPruneTask(store, ring, options, report.warn)).clusters[0]!;
   for (const warning of pruned.warnings) if (warning !== pruned.stopped?.message) report.warn(warning);
   report.note(
     `${dryRun ? 'would remove' : 'removed'} ${formatCountWithNoun(pruned.removed.length, 'snapshot')} and ${formatCountWithNoun(pruned.freed.objects, 'object')}`,

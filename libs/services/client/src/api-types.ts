@@ -6267,7 +6267,10 @@ export interface components {
         /** @description The error of the last run, if it failed. */
         failed?: components['schemas']['FailedTask'];
         last?: components['schemas']['CheckRun'];
-        /** @enum {string} */
+        /**
+         * @description The state of a requested run. Scheduled tasks do not change it.
+         * @enum {string}
+         */
         state: 'idle' | 'waiting' | 'running';
       };
       paused: boolean;
@@ -6276,7 +6279,10 @@ export interface components {
         /** @description The error of the last run, if it failed. */
         failed?: components['schemas']['FailedTask'];
         last?: components['schemas']['PruneRun'];
-        /** @enum {string} */
+        /**
+         * @description The state of a requested run. Scheduled tasks do not change it.
+         * @enum {string}
+         */
         state: 'idle' | 'waiting' | 'running';
       };
       /**

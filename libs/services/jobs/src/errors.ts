@@ -25,6 +25,8 @@ export type JobsErrorCode =
   | 'job.too-large'
   /** A child job failed and has since been removed, so the cause is unknown. */
   | 'job.child-failed'
+  /** The maintenance workers did not finish a task for all clusters within its interval. */
+  | 'job.overdue'
   /** The job lost its worker too many times. */
   | 'job.stalled'
   /** An error that is not one of the product's own, which usually means a bug. */

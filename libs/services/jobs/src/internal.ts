@@ -13,7 +13,12 @@ export { addUniqueJob } from './queues/unique-jobs.ts';
 export { failureToError, readJobFailure, readChildFailure, deleteChildResults } from './queues/child-jobs.ts';
 export { toServiceAdvice } from './queues/service-advice.ts';
 export { toJobFailure, parseJobFailure, isUnfinished } from './queues/job-state.ts';
-export { maintenanceQueue, type MaintenanceQueue } from './queues/queue-names.ts';
+export {
+  clusterTasksQueue,
+  type ClusterTasksQueue,
+  maintenanceQueue,
+  type MaintenanceQueue,
+} from './queues/queue-names.ts';
 export { findRetriedFailures, findUnrunDrill, findUnservedQueues } from './queues/queue-depths.ts';
 export { toRedisError, unwrapReplies } from './redis/redis-errors.ts';
 export { readWorkerCounts } from './queues/worker-counts.ts';
@@ -30,11 +35,19 @@ export {
   deleteFailedBackup,
   recordFailedBackup,
   recordFailedRun,
+  removeStoppedCluster,
   recordFollowerError,
   recordFollowerPosition,
   recordRun,
 } from './stores/last-runs.ts';
-export { type MaintenanceJob } from './stores/store-jobs.ts';
+export {
+  CLUSTER_TASKS,
+  type ClusterTask,
+  type ClusterTaskJob,
+  type MaintenanceJob,
+} from './stores/store-jobs.ts';
+export { ClusterSchedule } from './stores/cluster-schedule.ts';
+export { type ClosedRound, MaintenanceRound } from './stores/maintenance-round.ts';
 export { massDeletionSchema } from './events/event-types.ts';
 export { listChangedClusters, reportChangedCluster } from './stores/changed-clusters.ts';
 export { recordMassDeletion } from './stores/last-runs.ts';

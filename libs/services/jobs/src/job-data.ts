@@ -4,6 +4,8 @@ import { type PutJob, putJobSchema, type SealJob, sealJobSchema } from './backup
 import { JobsError } from './errors.ts';
 import { explainUnknownFields } from './explain-unknown-fields.ts';
 import {
+  type ClusterTaskJob,
+  clusterTaskJobSchema,
   type CopyJob,
   copyJobSchema,
   type DrillJob,
@@ -25,6 +27,7 @@ export interface JobData {
   readonly copies: CopyJob;
   readonly thaws: ThawJob;
   readonly keeping: MaintenanceJob;
+  readonly tasks: ClusterTaskJob;
   readonly drills: DrillJob;
   readonly webhooks: WebhookJob;
 }
@@ -38,6 +41,7 @@ export const JOB_NAMES = {
   copies: 'copy',
   thaws: 'thaw',
   keeping: 'keep',
+  tasks: 'task',
   drills: 'drill',
   webhooks: 'deliver',
 } as const satisfies Record<QueueKind, string>;
@@ -53,6 +57,7 @@ const SCHEMAS: { readonly [Kind in QueueKind]: z.ZodType<JobData[Kind]> } = {
   copies: copyJobSchema,
   thaws: thawJobSchema,
   keeping: maintenanceJobSchema,
+  tasks: clusterTaskJobSchema,
   drills: drillJobSchema,
   webhooks: webhookJobSchema,
 };

@@ -139,6 +139,7 @@ export {
   openPerStoreQueues,
   type StoreQueues,
 } from './workers/store-queues.ts';
+export { type ClusterNames, surveyClusters } from './workers/survey-clusters.ts';
 export {
   QueueProcessor,
   runWorkerService,

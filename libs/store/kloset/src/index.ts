@@ -225,6 +225,7 @@ export { announceChange } from './journal/change-notices.ts';
 export { findHighestRevision } from './change-log/highest-revision.ts';
 export { readHeadersByObject, readSegmentHeaders } from './change-log/segment-headers.ts';
 export {
+  hasChangeLog,
   listClustersWithChangeLog,
   listSegments,
   readEncryptedChangeLogObject,

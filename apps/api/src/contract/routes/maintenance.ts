@@ -25,7 +25,9 @@ export const TASK_STATES = ['idle', 'waiting', 'running'] as const;
 
 const task = {
   everySeconds: count,
-  state: z.enum(TASK_STATES),
+  state: z
+    .enum(TASK_STATES)
+    .meta({ description: 'The state of a requested run. Scheduled tasks do not change it.' }),
   failed: failure
     .extend({ at: time })
     .meta({ id: 'FailedTask' })

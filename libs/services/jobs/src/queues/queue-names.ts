@@ -48,11 +48,16 @@ export function copiesQueue({ kind, store }: Destination): CopiesQueue {
 }
 
 /**
- * The maintenance queue of a store: retention, pruning and checks. Its worker needs permission to delete
- * objects.
+ * The queue of maintenance requests for a store: to prune or check all of it, or to pin, unpin or accept snapshots. Its
+ * worker needs permission to delete objects.
  */
 export function maintenanceQueue(store: string): MaintenanceQueue {
   return `keeping.${store}`;
+}
+
+/** The queue of the maintenance tasks of single clusters. It is separate, so that a pin never waits for long checks. */
+export function clusterTasksQueue(store: string): ClusterTasksQueue {
+  return `tasks.${store}`;
 }
 
 /** The queue of test restores for a store. Its worker needs the owner key. */
@@ -72,6 +77,7 @@ export type BackupsQueue = `backups.${string}`;
 export type PutsQueue = `puts.${DestinationKind}.${string}`;
 export type CopiesQueue = `copies.${DestinationKind}.${string}`;
 export type MaintenanceQueue = `keeping.${string}`;
+export type ClusterTasksQueue = `tasks.${string}`;
 export type DrillsQueue = `drills.${string}`;
 export type WebhookQueue = `webhooks.${string}`;
 export type QueueName =
@@ -83,6 +89,7 @@ export type QueueName =
   | PutsQueue
   | CopiesQueue
   | MaintenanceQueue
+  | ClusterTasksQueue
   | DrillsQueue
   | WebhookQueue;
 
@@ -95,6 +102,7 @@ export const QUEUE_KINDS = [
   'copies',
   'thaws',
   'keeping',
+  'tasks',
   'drills',
   'webhooks',
 ] as const;
@@ -109,11 +117,13 @@ export type KindOf<Name extends QueueName> = Name extends BackupsQueue
       ? 'copies'
       : Name extends MaintenanceQueue
         ? 'keeping'
-        : Name extends DrillsQueue
-          ? 'drills'
-          : Name extends WebhookQueue
-            ? 'webhooks'
-            : Extract<Name, QueueKind>;
+        : Name extends ClusterTasksQueue
+          ? 'tasks'
+          : Name extends DrillsQueue
+            ? 'drills'
+            : Name extends WebhookQueue
+              ? 'webhooks'
+              : Extract<Name, QueueKind>;
 
 export function kindOfQueue(name: QueueName): QueueKind {
   const kind = name.split('.')[0] as QueueKind;

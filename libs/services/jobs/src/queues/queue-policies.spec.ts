@@ -58,9 +58,9 @@ describe('queue policies', () => {
     expect(kindOfQueue(copiesQueue({ kind: 'sftp', store: 'offsite' }))).toBe('copies');
     expect([maintenanceQueue('main'), drillsQueue('main')].map(kindOfQueue)).toEqual(['keeping', 'drills']);
     expect(
-      QUEUE_KINDS.filter((kind) => !['backups', 'puts', 'copies', 'keeping', 'drills'].includes(kind)).map(
-        (kind) => kindOfQueue(kind as QueueName),
-      ),
+      QUEUE_KINDS.filter(
+        (kind) => !['backups', 'puts', 'copies', 'keeping', 'tasks', 'drills'].includes(kind),
+      ).map((kind) => kindOfQueue(kind as QueueName)),
     ).toEqual(['requests', 'chunks', 'thaws', 'webhooks']);
     expect(() => kindOfQueue('other' as QueueName)).toThrow(/no queue/);
   });

@@ -121,8 +121,7 @@ export const QUEUE_POLICIES: Readonly<Record<QueueKind, QueuePolicy>> = {
     keepFailed: { count: 1000, ageSeconds: 7 * DAY },
     throttling: 'never',
   },
-  // Jobs run concurrently, so that a pin or unpin request does not wait for a check that takes hours. Failed
-  // tasks are scheduled again soon.
+  // Jobs run concurrently, so that a pin or unpin request does not wait for a check that takes hours.
   keeping: {
     ...LOCKS,
     concurrency: 4,
@@ -130,6 +129,16 @@ export const QUEUE_POLICIES: Readonly<Record<QueueKind, QueuePolicy>> = {
     backOff: PUT_BACK_OFF,
     keepCompleted: { count: 100, ageSeconds: 7 * DAY },
     keepFailed: { count: 100, ageSeconds: 30 * DAY },
+    throttling: 'never',
+  },
+  // The attempts cover a store outage of one hour. The schedule repeats a failed task.
+  tasks: {
+    ...LOCKS,
+    concurrency: 4,
+    attempts: attemptsWithin(STORE_OUTAGE_MS, PUT_BACK_OFF),
+    backOff: PUT_BACK_OFF,
+    keepCompleted: { count: 100, ageSeconds: 7 * DAY },
+    keepFailed: { count: 1000, ageSeconds: 7 * DAY },
     throttling: 'never',
   },
   // Each drill runs an etcd and needs disk space of twice the database size.

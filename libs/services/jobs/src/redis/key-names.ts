@@ -52,6 +52,8 @@ export const keys = {
     `${prefix}:dispatching:${store}/${cluster}`,
   /** The results of the latest maintenance runs, drills and backups of a store. */
   kept: (prefix: string, store: string) => `${prefix}:kept:${store}`,
+  /** The prefix of the keys that say when a task is next examined for each cluster, and how far its round is. */
+  task: (prefix: string, store: string, task: string) => `${prefix}:task:${store}:${task}`,
   /** The live followers and the clusters assigned to each. */
   followers: (prefix: string) => `${prefix}:followers`,
   /** The key epochs that the running services have, scored by when each report expires. */

@@ -148,6 +148,20 @@ export async function recordFailedRun(
   await orRedisError(client.hset(keys.kept(prefix, store), `${task} failed`, JSON.stringify(run)));
 }
 
+/** Corrects the last prune's totals when a cluster is pruned again, because the next totals may take a day. */
+export async function removeStoppedCluster(
+  { client, prefix }: RedisHandle,
+  store: string,
+  cluster: string,
+): Promise<void> {
+  const redisKey = keys.kept(prefix, store);
+  const runJson = await orRedisError(client.hget(redisKey, 'prune'));
+  if (runJson?.includes(`"cluster":${JSON.stringify(cluster)}`) !== true) return;
+  const run = schemas.prune.parse(JSON.parse(runJson));
+  const stopped = run.stopped.filter((each) => each.cluster !== cluster);
+  await orRedisError(client.hset(redisKey, 'prune', JSON.stringify({ ...run, stopped })));
+}
+
 /** @param clusterFolder the cluster's folder name in the store */
 export async function recordDrill(
   { client, prefix }: RedisHandle,

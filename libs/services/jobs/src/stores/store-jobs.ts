@@ -41,7 +41,7 @@ export const maintenanceJobSchema = z
     version: z.literal(1),
     store: storeName,
     task: z.enum([...STORE_TASKS, ...ORDERS, 'locks']),
-    /** Set by the worker's own schedule. The job then skips the clusters for which the task is not due. */
+    /** Set by the schedule of releases up to 0.6. The job then only makes the worker look for new clusters. */
     onlyDue: z.boolean().optional(),
     requestedBy,
     order: orderSchema.optional(),
@@ -53,6 +53,22 @@ export const maintenanceJobSchema = z
   );
 export type MaintenanceJob = z.infer<typeof maintenanceJobSchema>;
 
+/** The maintenance tasks of a cluster, the most urgent first. */
+export const CLUSTER_TASKS = ['locks', ...STORE_TASKS] as const;
+export type ClusterTask = (typeof CLUSTER_TASKS)[number];
+
+/** A job in the `tasks.<store>` queue: run one task for one cluster, if it is due or was requested. */
+export const clusterTaskJobSchema = z.strictObject({
+  version: z.literal(1),
+  store: storeName,
+  task: z.enum(CLUSTER_TASKS),
+  folder,
+  /** Absent if the cluster has no definition. */
+  cluster: clusterName.optional(),
+  outageSince,
+});
+export type ClusterTaskJob = z.infer<typeof clusterTaskJobSchema>;
+
 /** A job in the `drills.<store>` queue: run a test restore of a cluster's latest snapshot. */
 export const drillJobSchema = z.strictObject({
   version: z.literal(1),
@@ -61,6 +77,8 @@ export const drillJobSchema = z.strictObject({
   folder,
   /** A restore point to test instead of the latest snapshot. */
   moment: z.strictObject({ snapshot, revision: z.int().positive() }).optional(),
+  /** Set by the worker's own schedule. The job then only queues the cluster's drill, if that is due. */
+  onlyDue: z.boolean().optional(),
   requestedBy,
   outageSince,
 });

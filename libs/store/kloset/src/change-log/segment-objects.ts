@@ -5,10 +5,12 @@ import { isIndexId, isRecentSegmentId } from '../format/change-log-names.ts';
 import {
   CHANGE_LOG_PREFIX,
   changeLogObjectName,
+  changeLogPrefix,
   isMergedObjectId,
   getSegmentId,
 } from '../format/object-names.ts';
 import { verifyAndStripChecksumTrailer, TRAILER_BYTES } from '../crypto/digests.ts';
+import { hasObjects } from '../store/list-ids.ts';
 import { decodeHeader, HEADER_BYTES, type Magic } from '../objects/header.ts';
 import { CHUNK_PREFIX_BYTES } from '../objects/chunk-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
@@ -42,6 +44,14 @@ export async function listClustersWithChangeLog({
     if (!isObjectError(error)) throw error;
     return undefined;
   }
+}
+
+/** Like {@link listClustersWithChangeLog} for one cluster. Its cost does not depend on the number of clusters. */
+export function hasChangeLog(
+  { store, id }: Pick<Cluster, 'store' | 'id'>,
+  signal?: AbortSignal,
+): Promise<boolean | undefined> {
+  return ignoreObjectError(hasObjects(store.storage, changeLogPrefix(id), signal), signal);
 }
 
 /** Lists all segments of a cluster, oldest first, except those in corrupt objects. It needs no key. */

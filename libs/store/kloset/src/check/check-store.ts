@@ -10,6 +10,7 @@ import { checkRootFiles, reviseProblemsWithRootCopies } from './check-root-files
 import { type CheckOptions, type CheckProblem, type CheckResult } from './check-types.ts';
 import { createCheckTracker } from './findings.ts';
 import { type Survey, listStoreContents, listSuspects } from './list-store-contents.ts';
+import { hasObjects } from '../store/list-ids.ts';
 import { type Store } from '../store/store.ts';
 import { checkTampering } from './check-tampering.ts';
 
@@ -158,8 +159,11 @@ export async function resolveClusterFolder(
   cluster: string,
   ring: KeyRing | undefined,
 ): Promise<string> {
+  const isFolderId = /^[0-9a-f]{32}$/.test(cluster);
+  // The list of all folders takes many requests in a large fleet.
+  if (isFolderId && (await hasObjects(storage, clusterPrefix(cluster)))) return cluster;
   const folders = await storage.folders('clusters/');
-  const isExistingClusterId = /^[0-9a-f]{32}$/.test(cluster) && folders.includes(cluster);
+  const isExistingClusterId = isFolderId && folders.includes(cluster);
   const id =
     isExistingClusterId || ring === undefined
       ? cluster

@@ -17,6 +17,7 @@ import {
 import { type ClusterListing, createListingBuilder } from '../cluster/cluster-folder.ts';
 import { listClustersWithChangeLog } from '../change-log/segment-objects.ts';
 import { type ListedSegment } from '../change-log/list-change-log.ts';
+import { isObjectError } from '../errors.ts';
 import { requireMemoryForNames } from '../store/read-object.ts';
 import { isSuspect, listHistories } from '../tampering/tampered-objects.ts';
 
@@ -134,8 +135,13 @@ async function* listObjects(
     return;
   }
   yield* storage.list(clusterPrefix(clusterId), { signal });
-  if ((await listClustersWithChangeLog({ storage }))?.has(clusterId) === true)
+  try {
     yield* storage.list(changeLogPrefix(clusterId), { signal });
+  } catch (error) {
+    // Storage permissions that were set up before the change log existed may not cover its prefix.
+    if (!isObjectError(error) || (await listClustersWithChangeLog({ storage }))?.has(clusterId) === true)
+      throw error;
+  }
   for (const prefix of ROOT_PREFIXES) yield* storage.list(prefix, { signal });
   const storeFileInfo = await storage.stat(STORE_FILE, { signal });
   if (storeFileInfo !== undefined) yield storeFileInfo;

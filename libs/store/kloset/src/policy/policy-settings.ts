@@ -3,7 +3,7 @@
  * the comparison of policies, the options of the commands, the configuration file and the API are derived from these rows. This
  * file imports only the units of time, so that the help of a command does not load the store's code.
  */
-import { DAY_MS, HOUR_MS } from '@etcd-kloset/timing';
+import { DAY_MS } from '@etcd-kloset/timing';
 
 export interface DurationSetting {
   /** How `policy show` and a plan name it. */
@@ -122,7 +122,7 @@ export const DURATION_SETTINGS = {
     stricter: 'neither',
     defaultMs: DAY_MS,
     isRequired: true,
-    yaml: { section: 'maintenance', name: 'pruneEvery', min: '10m', max: '30d', defaultMs: HOUR_MS },
+    yaml: { section: 'maintenance', name: 'pruneEvery', min: '10m', max: '30d' },
   },
   checkEveryMs: {
     label: 'check every',

@@ -1,6 +1,6 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { listClustersWithChangeLog } from '../change-log/segment-objects.ts';
+import { hasChangeLog } from '../change-log/segment-objects.ts';
 import { selectClusters } from '../snapshots/snapshots.ts';
 import { isStoreTooFullForChunk } from './full-store.ts';
 import { pruneCluster } from './prune-cluster.ts';
@@ -12,17 +12,14 @@ import { clusterById } from '../cluster/cluster-folder.ts';
 
 /** What a prune learns about the whole store. Calls for single clusters share one such object, which starts empty. */
 export interface PruneRound {
-  survey?: Promise<{
-    readonly clusterIds: readonly string[];
-    readonly idsWithChangeLog: ReadonlySet<string> | undefined;
-  }>;
+  probesDeleted?: Promise<void>;
   isStoreFull?: Promise<boolean>;
 }
 
 export interface PruneOptions {
   /** The name of the only cluster to prune. Default: all clusters. */
   readonly cluster?: string | undefined;
-  /** Limits the prune to the clusters with these folder ids. */
+  /** Prunes the clusters with these folder ids, without listing the others. */
   readonly clusterIds?: ReadonlySet<string> | undefined;
   readonly round?: PruneRound | undefined;
   /** Report what would be deleted, without changing anything. Default: false. */
@@ -53,28 +50,23 @@ export async function pruneStore(
   const { dryRun = false, signal, now = () => new Date(), round = {} } = options;
   // This throws before anything is read if the ring has no maintenance key.
   ring.maintenancePrivateKey(ring.epoch);
-  const surveyStore = async (): NonNullable<PruneRound['survey']> => {
-    const clusterIds = (await selectClusters(store, ring, options.cluster)).map(({ id }) => id);
-    const idsWithChangeLog = await listClustersWithChangeLog(store);
-    if (!dryRun && ring.clusterOnly === undefined) await deleteStoreProbes(store, signal);
-    return { clusterIds, idsWithChangeLog };
-  };
-  const { clusterIds, idsWithChangeLog } = await (round.survey ??= surveyStore());
-  const clusters = clusterIds
-    .filter((id) => options.clusterIds?.has(id) !== false)
-    .map((id) => clusterById(store, ring, id));
+  const clusters =
+    options.clusterIds === undefined
+      ? await selectClusters(store, ring, options.cluster)
+      : Array.from(options.clusterIds, (id) => clusterById(store, ring, id));
+  if (!dryRun && ring.clusterOnly === undefined)
+    await (round.probesDeleted ??= deleteStoreProbes(store, signal));
   return {
-    clusters: await mapConcurrently(clusters, CLUSTER_CONCURRENCY, (cluster) => {
-      // If the change logs could not be listed, try anyway, so that each cluster reports the error.
-      const hasChangeLog = idsWithChangeLog?.has(cluster.id) ?? true;
-      return pruneCluster(cluster, {
+    clusters: await mapConcurrently(clusters, CLUSTER_CONCURRENCY, async (cluster) =>
+      pruneCluster(cluster, {
         dryRun,
         isStoreTooFullForChunk: () => (round.isStoreFull ??= isStoreTooFullForChunk(store, signal)),
-        hasChangeLog,
+        // If the change log cannot be listed, try anyway, so that the cluster reports the error.
+        hasChangeLog: (await hasChangeLog(cluster, signal)) ?? true,
         decide,
         signal,
         now,
-      });
-    }),
+      }),
+    ),
   };
 }

@@ -18,3 +18,13 @@ export async function listIds(
   }
   return ids;
 }
+
+/** @throws StorageError */
+export async function hasObjects(
+  storage: Store['storage'],
+  prefix: string,
+  signal?: AbortSignal,
+): Promise<boolean> {
+  for await (const _object of storage.list(prefix, { signal })) return true;
+  return false;
+}
