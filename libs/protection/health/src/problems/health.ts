@@ -3,7 +3,7 @@ import { formatTime } from '@etcd-kloset/errors';
 import { formatDuration } from '@etcd-kloset/timing';
 import { type ClusterEvidence } from './evidence.ts';
 import { PROBLEM_KINDS, type ProblemCode, SEVERITIES, type Severity } from './problem-kinds.ts';
-import { type Problem, type ProblemList } from './problem.ts';
+import { type Problem, type ProblemList, type UnconfirmedCluster } from './problem.ts';
 
 export const HEALTH_STATUSES = [
   'healthy',
@@ -40,18 +40,17 @@ export function assessHealth(
       problems: [],
       warnings: [],
     };
-  const outageIds = listOutageIds(list, ({ endedAt }) => endedAt === undefined);
+  const { problemsByCluster, unconfirmedByCluster, ongoingOutageIds } = getIndex(list);
   // During an outage, the cluster's health shows the outage and hides its consequences. After the outage, it shows the
   // consequences that are still open.
-  const visibleProblems = list.problems.filter(
-    ({ clusters, causedBy, endedAt }) =>
-      endedAt === undefined && !outageIds.has(causedBy) && clusters.includes(name),
+  const visibleProblems = (problemsByCluster.get(name) ?? []).filter(
+    ({ causedBy, endedAt }) => endedAt === undefined && !ongoingOutageIds.has(causedBy),
   );
   const criticalProblems = visibleProblems.filter(({ severity }) => severity === 'critical');
   const warnings = visibleProblems.filter(({ severity }) => severity !== 'critical');
   if (criticalProblems[0] !== undefined)
     return { status: 'unhealthy', summary: criticalProblems[0].cause, problems: criticalProblems, warnings };
-  const unconfirmedCluster = list.unconfirmed.find(({ cluster }) => cluster === name);
+  const unconfirmedCluster = unconfirmedByCluster.get(name);
   if (unconfirmedCluster !== undefined)
     return {
       status: unconfirmedCluster.status,
@@ -80,8 +79,12 @@ export function assessHealth(
 }
 
 /** Whether the list has an open problem of this kind for the cluster. */
-export function hasProblem({ problems }: ProblemList, cluster: string, code: ProblemCode): boolean {
-  return problems.some((problem) => problem.code === code && problem.clusters.includes(cluster));
+export function hasProblem(list: ProblemList, cluster: string, code: ProblemCode): boolean {
+  return (
+    getIndex(list)
+      .problemsByCluster.get(cluster)
+      ?.some((problem) => problem.code === code) === true
+  );
 }
 
 export type RpoState = 'ok' | 'too-old' | 'missing' | 'in-the-future';
@@ -93,8 +96,8 @@ const RPO_STATES: readonly (readonly [ProblemCode, RpoState])[] = [
   ['backup.too-old', 'too-old'],
 ];
 
-function findPostponedRpoState({ unconfirmed }: ProblemList, cluster: string): RpoState | undefined {
-  const postponedCodes = unconfirmed.find((each) => each.cluster === cluster)?.postponed ?? [];
+function findPostponedRpoState(list: ProblemList, cluster: string): RpoState | undefined {
+  const postponedCodes = getIndex(list).unconfirmedByCluster.get(cluster)?.postponed ?? [];
   return RPO_STATES.find(([code]) => postponedCodes.includes(code))?.[1];
 }
 
@@ -163,16 +166,16 @@ export function isOngoingCriticalProblem({ severity, endedAt }: Problem): boolea
 }
 
 /** Problems that make a restore of `latest` fail or return the wrong data. */
-const UNRESTORABLE: ReadonlySet<ProblemCode> = new Set([
+const UNRESTORABLE: readonly ProblemCode[] = [
   'etcd.data-lost',
   'name.ambiguous',
   'backup.incomplete',
   'change-log.unusable',
   'change-log.mismatch',
-]);
+];
 
-export function hasNoRestoreBlockingProblem({ problems }: ProblemList, cluster: string): boolean {
-  return !problems.some(({ code, clusters }) => UNRESTORABLE.has(code) && clusters.includes(cluster));
+export function hasNoRestoreBlockingProblem(list: ProblemList, cluster: string): boolean {
+  return !UNRESTORABLE.some((code) => hasProblem(list, cluster, code));
 }
 
 /** The labels of `kloset_problem`. An outage has no cluster, so that it raises one alert. */
@@ -203,6 +206,30 @@ export function listProblemMetricSamples(list: ProblemList): ProblemLabels[] {
     return [{ code, severity: worstProblemOfOutage?.severity ?? severity, store, cluster }];
   });
   return [...new Map(samples.map((labels) => [JSON.stringify(labels), labels])).values()];
+}
+
+interface ListIndex {
+  readonly problemsByCluster: ReadonlyMap<string, readonly Problem[]>;
+  readonly unconfirmedByCluster: ReadonlyMap<string, UnconfirmedCluster>;
+  readonly ongoingOutageIds: ReadonlySet<string | undefined>;
+}
+
+/** The gauges look up every cluster of a fleet in one list, which may have a problem for each. */
+const indexByList = new WeakMap<ProblemList, ListIndex>();
+
+function getIndex(list: ProblemList): ListIndex {
+  if (!indexByList.has(list)) {
+    const problemsByCluster = new Map<string, Problem[]>();
+    for (const problem of list.problems)
+      for (const name of new Set(problem.clusters))
+        problemsByCluster.set(name, [...(problemsByCluster.get(name) ?? []), problem]);
+    indexByList.set(list, {
+      problemsByCluster,
+      unconfirmedByCluster: new Map(list.unconfirmed.map((each) => [each.cluster, each])),
+      ongoingOutageIds: listOutageIds(list, ({ endedAt }) => endedAt === undefined),
+    });
+  }
+  return indexByList.get(list)!;
 }
 
 function listOutageIds(

@@ -8,7 +8,7 @@
  * - After an outage, a cluster has one RPO period to catch up. Then its problems are reported on their own.
  */
 import { type ClusterEvidence } from './evidence.ts';
-import { PROBLEM_KINDS, SEVERITIES, type Severity } from './problem-kinds.ts';
+import { PROBLEM_CODES, PROBLEM_KINDS, SEVERITIES, type Severity } from './problem-kinds.ts';
 import { type Problem, type ProblemList } from './problem.ts';
 
 export interface Candidate {
@@ -42,13 +42,21 @@ export function linkProblemsToCauses(candidates: readonly Candidate[], options: 
       .filter(({ severity }) => severity === 'info')
       .map(({ id }) => id),
   );
-  const rootCauseCandidates: Problem[] = [];
+  // Any other cause explains only problems of its own clusters. The kinds of outages come first.
+  const rootOutages: Problem[] = [];
+  const rootCausesByCluster = new Map<string, Problem[]>();
+  const listRootCauses = ({ clusters }: Problem): Problem[] => [
+    ...rootOutages,
+    ...[...new Set(clusters.flatMap((name) => rootCausesByCluster.get(name) ?? []))].sort(
+      (a, b) => PROBLEM_CODES.indexOf(a.code) - PROBLEM_CODES.indexOf(b.code),
+    ),
+  ];
   const linkedProblems = candidates.map((candidate): Problem => {
     const previousProblem = previousProblemsById.get(candidate.problem.id);
     const possibleCauses =
       previousProblem !== undefined && previousProblem.causedBy === undefined
         ? []
-        : rootCauseCandidates.filter((cause) =>
+        : listRootCauses(candidate.problem).filter((cause) =>
             isPossibleCauseOf(cause, candidate, previousProblem, options),
           );
     // A failure that persists is a better explanation than an outage that is over.
@@ -60,8 +68,12 @@ export function linkProblemsToCauses(candidates: readonly Candidate[], options: 
       (cause !== undefined || previousInfoProblemIds.has(candidate.problem.id));
     const severity = isExplainedGap ? 'info' : candidate.problem.severity;
     const problem = { ...candidate.problem, severity, causedBy: cause?.id };
-    if (cause === undefined && PROBLEM_KINDS[problem.code].explains !== undefined)
-      rootCauseCandidates.push(problem);
+    const { explains, isOutage } = PROBLEM_KINDS[problem.code];
+    if (cause !== undefined || explains === undefined) return problem;
+    if (isOutage) rootOutages.push(problem);
+    else
+      for (const name of problem.clusters)
+        rootCausesByCluster.set(name, [...(rootCausesByCluster.get(name) ?? []), problem]);
     return problem;
   });
   const consequencesByCauseId = Map.groupBy(linkedProblems, ({ causedBy }) => causedBy);

@@ -1,3 +1,4 @@
+import { mapWithYields } from '@etcd-kloset/timing';
 import type { Meter, Attributes } from '@opentelemetry/api';
 
 interface InstrumentDefinition<Kind extends string, Labels extends readonly string[]> {
@@ -131,7 +132,7 @@ function createInstrument(
     observe(readSamples) {
       const observeSamples = async (result: { observe(value: number, attributes?: Attributes): void }) => {
         try {
-          for (const { value, labels } of await readSamples()) result.observe(value, labels);
+          await mapWithYields(await readSamples(), ({ value, labels }) => result.observe(value, labels));
         } catch (error) {
           onObserveError(metric.name, error);
         }

@@ -9,10 +9,18 @@ import {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
+const DEFAULT_MAX_SERIES = 2000;
+/** A gauge has a series for each cluster, so OpenTelemetry's default would drop those of a large fleet. */
+const MAX_GAUGE_SERIES = 100_000;
+
 /** A reader that collects metrics on demand, for Prometheus scrapes. */
 export class TextReader extends MetricReader {
   constructor() {
-    super({ aggregationTemporalitySelector: selectTemporality });
+    super({
+      aggregationTemporalitySelector: selectTemporality,
+      cardinalitySelector: (type) =>
+        type === InstrumentType.OBSERVABLE_GAUGE ? MAX_GAUGE_SERIES : DEFAULT_MAX_SERIES,
+    });
   }
 
   protected override onForceFlush(): Promise<void> {
@@ -42,6 +50,7 @@ export async function createOtlpReaders(env: NodeJS.ProcessEnv): Promise<IMetric
   return [
     new PeriodicExportingMetricReader({
       exporter: await createOtlpExporter(env),
+      cardinalityLimits: { observableGauge: MAX_GAUGE_SERIES },
       exportIntervalMillis: intervalMs,
       exportTimeoutMillis: Math.min(timeoutMs, intervalMs),
     }),

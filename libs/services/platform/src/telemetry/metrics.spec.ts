@@ -78,6 +78,17 @@ describe('the metrics for Prometheus', () => {
   });
 });
 
+it('a gauge has a sample for each of 10,000 clusters', async () => {
+  telemetry.metrics.clusterHealthy.observe(() =>
+    Array.from({ length: 10_000 }, (_, index) => ({
+      value: 1,
+      labels: { cluster: `c${index}`, store: 'main' },
+    })),
+  );
+  const text = await telemetry.renderPrometheusMetrics();
+  expect(text.match(/^kloset_cluster_healthy\{cluster=/gm)).toHaveLength(10_000);
+});
+
 it('each metric is documented in docs/reference/metrics.md with its type, labels and meaning', async () => {
   const docs = await readFile(
     path.join(import.meta.dirname, '../../../../../docs/reference/metrics.md'),

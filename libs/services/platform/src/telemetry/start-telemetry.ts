@@ -1,4 +1,4 @@
-import { withTimeoutOr } from '@etcd-kloset/timing';
+import { mapWithYields, withTimeoutOr } from '@etcd-kloset/timing';
 import { type Context, type Meter, trace, type Tracer } from '@opentelemetry/api';
 import { PrometheusSerializer } from '@opentelemetry/exporter-prometheus';
 import { MeterProvider } from '@opentelemetry/sdk-metrics';
@@ -58,8 +58,14 @@ export async function startTelemetry(
     async renderPrometheusMetrics() {
       const { resourceMetrics, errors } = await prometheusReader.collect();
       for (const error of errors) log.warn('Not all metrics could be read.', { error });
+      // The metrics are serialized one at a time, because those of a large fleet take long.
+      const parts = resourceMetrics.scopeMetrics.flatMap(({ scope, metrics: scopeMetrics }) =>
+        scopeMetrics
+          .filter(({ dataPoints }) => dataPoints.length > 0)
+          .map((metric) => ({ ...resourceMetrics, scopeMetrics: [{ scope, metrics: [metric] }] })),
+      );
       // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- the same enum, of another copy of the package
-      return prometheusSerializer.serialize(resourceMetrics);
+      return (await mapWithYields(parts, (part) => prometheusSerializer.serialize(part))).join('');
     },
     async shutdown() {
       stopProcessMetrics();
