@@ -38,7 +38,7 @@ export class Channel {
     this.#settings = settings;
   }
 
-  /** Opens or resolves incidents of one kind with one message. PagerDuty takes only one incident at a time. */
+  /** Opens or resolves incidents with one message. For PagerDuty, they must have the same key. */
   async sendIncidents(incidents: readonly NotifiedIncident[], isResolution: boolean): Promise<void> {
     const { format, source: eventSource } = this.#settings;
     const { dedupKey } = incidents[0]!;

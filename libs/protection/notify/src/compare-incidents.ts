@@ -1,5 +1,6 @@
 /* Decides which incidents and resolutions must be sent to a channel. The functions have no side effects. */
 import {
+  type ClusterEvidence,
   type CommandAccess,
   formatAdvice,
   formatProblemTitle,
@@ -25,6 +26,8 @@ export interface Situation {
   readonly problemList: ProblemList;
   /** The labels of every known cluster, by its name. */
   readonly labels: ReadonlyMap<string, Labels>;
+  /** The evidence behind the list, which shows the clusters that a shared cause can affect. */
+  readonly clusters?: readonly ClusterEvidence[] | undefined;
   /** How the commands of a problem reach its backups. Default: through its store, whose name is its address. */
   readonly findAccess?: ((problem: Problem) => CommandAccess) | undefined;
   /**
@@ -75,7 +78,6 @@ export function listIncidentChangesToSend(
   channel: Subscription,
   notifiedIncidents: readonly NotifiedIncident[],
 ): Change[] {
-  const getOccurrenceKey = ({ data }: NotifiedIncident): string => `${data.problem} ${data.since}`;
   const currentIncidents = listCurrentIncidents(situation, channel);
   const channelOccurrenceKeys = new Set(currentIncidents.map(getOccurrenceKey));
   const allOpenOccurrenceKeys = new Set(
@@ -113,6 +115,10 @@ export function listIncidentChangesToSend(
     ...resolvedIncidents.map((incident) => ({ incident, isResolution: true })),
     ...incidentsToOpenOrResend.map((incident) => ({ incident, isResolution: false })),
   ];
+}
+
+export function getOccurrenceKey({ data }: NotifiedIncident): string {
+  return `${data.problem} ${data.since}`;
 }
 
 /** The key omits the start of the outage, because each notifier notices it at another time. */
@@ -168,6 +174,7 @@ function buildIncidentNotification(
   };
   return {
     data,
+    sharedCause: problem.sharedCause,
     dedupKey: buildDedupKey(channel.source, findSharedKey(problem, situation, channel) ?? `${id} ${since}`),
   };
 }

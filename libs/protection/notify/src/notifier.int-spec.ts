@@ -4,7 +4,14 @@ import { createServer, type Server } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
-import { type Problem, type ProblemCode, PROBLEM_KINDS, type ProblemList } from '@etcd-kloset/health';
+import {
+  type ClusterEvidence,
+  listProblems,
+  type Problem,
+  type ProblemCode,
+  PROBLEM_KINDS,
+  type ProblemList,
+} from '@etcd-kloset/health';
 import { type ChannelSettings } from './channel-settings.ts';
 import { Notifier } from './notifier.ts';
 import { type NotifierState } from './state.ts';
@@ -74,8 +81,9 @@ async function notify(
   {
     labels = LABELS,
     isFleet,
+    clusters,
     ...more
-  }: Partial<ProblemList> & { labels?: typeof LABELS; isFleet?: boolean } = {},
+  }: Partial<ProblemList> & { labels?: typeof LABELS; isFleet?: boolean; clusters?: ClusterEvidence[] } = {},
 ): Promise<string[]> {
   received = [];
   const stateStore = {
@@ -88,6 +96,7 @@ async function notify(
     labels,
     channels,
     isFleet,
+    clusters,
   });
   return received
     .toSorted((a, b) => a.path.localeCompare(b.path))
@@ -204,6 +213,139 @@ describe('the notifier', () => {
   it('includes the command that restores lost data', async () => {
     await notify(0, [problem('etcd.mass-deletion', ['a'], { restorePoint: { revision: 41 } })], [SLACK]);
     expect(received[0]!.body).toContain('etcd-kloset recover latest --store main --cluster a --revision 41');
+  });
+});
+
+describe('clusters that share an etcd', () => {
+  const NAMES = Array.from({ length: 50 }, (_, number) => `c${number}`);
+  const labels = new Map(
+    [...NAMES, 'other'].map((name) => [name, { team: name === 'c30' ? 'red' : 'blue' }]),
+  );
+  const SILENT = 'etcd.unreachable';
+  const FAILED = '[CRITICAL] Backup failed: etcd does not answer';
+  let fleet: Map<string, ClusterEvidence>;
+  let previous: ProblemList | undefined;
+
+  const change = (name: string, fields: Partial<ClusterEvidence>): void =>
+    void fleet.set(name, { ...fleet.get(name)!, ...fields });
+  const fail = (name: string, second: number, code = SILENT): void =>
+    change(name, { lastFailure: { code, message: 'It failed.', at: at(second) } });
+  const backUp = (name: string, second: number): void => {
+    const latest = { id: at(second), time: at(second), proof: 'proven', alarms: [] };
+    const backups = { latest, restorable: latest, incomplete: [], revoked: [] };
+    change(name, { lastFailure: undefined, backups: backups as unknown as ClusterEvidence['backups'] });
+  };
+  const runRound = (
+    second: number,
+    channels = [SLACK],
+    clusters = [...fleet.values()],
+  ): Promise<string[]> => {
+    previous = listProblems(
+      { clusters, stores: [{ name: 'main' }] },
+      { now: new Date(at(second)), previous },
+    );
+    return notify(second, previous.problems, channels, { labels, clusters });
+  };
+
+  beforeEach(() => {
+    previous = undefined;
+    fleet = new Map(
+      [...labels.keys()].map((name) => [
+        name,
+        { name, store: 'main', policy: {}, backups: undefined, etcdAddress: name === 'other' ? 'b' : 'a' },
+      ]),
+    );
+    for (const name of fleet.keys()) backUp(name, -60);
+  });
+
+  it('send one message at the first failure, and one after the last recovery', async () => {
+    const channels = [SLACK, PAGER];
+    fail('c0', 0);
+    expect(await runRound(0, channels)).toEqual(['/pagerduty trigger', `/slack ${FAILED} (cluster "c0").`]);
+    const findKey = (): string | undefined => dedupKeys().find(Boolean);
+    const key = findKey();
+    expect(received[0]!.body).toMatch(/fail for the same reason: c1, c2, .* and 29 more\./);
+    const later: string[] = [];
+    for (const [index, name] of [...NAMES.entries()].slice(1)) {
+      fail(name, index * 10, index % 2 === 0 ? SILENT : 'etcd.timeout');
+      later.push(...(await runRound(index * 10, channels)));
+    }
+    // A notifier that has just started has no evidence yet.
+    const unread = [...labels.keys()].map((name) => ({
+      name,
+      store: 'main',
+      policy: {},
+      backups: undefined,
+    }));
+    later.push(...(await runRound(600, channels, unread)));
+    for (const [index, name] of [...NAMES.entries()].slice(0, -1)) {
+      backUp(name, 1000 + index * 10);
+      later.push(...(await runRound(1000 + index * 10, channels)));
+    }
+    expect(later).toEqual([]);
+    backUp('c49', 2000);
+    expect(await runRound(2000, channels)).toEqual([
+      '/pagerduty resolve',
+      '/slack [RESOLVED] Backup failed: etcd does not answer (store main, 50 clusters).',
+    ]);
+    expect(findKey()).toBe(key);
+    expect(await runRound(2010, channels)).toEqual([]);
+  });
+
+  it('send one message for the findings of the connection tests, although each has its own command', async () => {
+    const obstacle = { host: 'the API', code: SILENT, message: 'It failed.', since: at(0), at: at(90) };
+    for (const name of NAMES) change(name, { readiness: { obstacles: [obstacle], readyHosts: [] } });
+    expect(await runRound(90)).toEqual([
+      '/slack [CRITICAL] etcd unavailable: no member answers (store main, 50 clusters).',
+    ]);
+  });
+
+  it('tell a team of its own cluster, and a program of each', async () => {
+    const channels = [SLACK, RED, channel('cloudevents', { events: ['problem.opened'] })];
+    fail('c0', 0);
+    await runRound(0, channels);
+    fail('c30', 10);
+    expect(await runRound(10, channels)).toEqual([
+      '/cloudevents problem.opened',
+      `/red ${FAILED} (cluster "c30").`,
+    ]);
+    expect(received.map(({ body }) => body).join()).not.toMatch(/\bc[01]\b/);
+  });
+
+  it.each<[string, () => void]>([
+    ['another etcd', () => fail('other', 20)],
+    ['another error', () => fail('c2', 20, 'etcd.auth')],
+    ['another error of a cluster that had no message', () => fail('c1', 20, 'etcd.auth')],
+    ['a failure after one of the clusters was backed up', () => (backUp('c3', 15), fail('c2', 20))],
+    ['a failure that begins more than an hour later', () => fail('c2', 3700)],
+  ])('hide no unrelated failure: %s', async (_, cause) => {
+    fail('c0', 0);
+    await runRound(0);
+    fail('c1', 10);
+    expect(await runRound(10)).toEqual([]);
+    cause();
+    expect(await runRound(3700)).toEqual([expect.stringContaining('[CRITICAL] Backup failed')]);
+    expect(await runRound(3710)).toEqual([]);
+  });
+
+  it('are still reported if the first delivery fails', async () => {
+    for (const path of ['/slack', '/pagerduty']) answers.set(path, { status: 503 });
+    fail('c0', 0);
+    await runRound(0, [SLACK, PAGER]);
+    answers.clear();
+    fail('c1', 10);
+    expect(await runRound(10, [SLACK, PAGER])).toEqual([
+      '/pagerduty trigger',
+      `/slack ${FAILED} (store main, 2 clusters).`,
+    ]);
+    expect(await runRound(20, [SLACK, PAGER])).toEqual([]);
+  });
+
+  it('share a message with the clusters of another etcd if the services are at fault', async () => {
+    fail('c0', 0, 'backup.spool-failed');
+    expect(await runRound(0)).toHaveLength(1);
+    fail('other', 10, 'backup.spool-failed');
+    expect(await runRound(10)).toEqual([]);
   });
 });
 

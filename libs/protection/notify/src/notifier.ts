@@ -4,6 +4,7 @@
  * Invariants:
  * - An incident is sent once, again only if its severity rises, and its resolution once. Only an outage that several
  *   notifiers share is repeated, and only to PagerDuty.
+ * - The incidents of a shared cause are one message, and one resolution.
  * - A message is recorded after it was delivered. A crash in between repeats it, and never loses it.
  * - A failed delivery is retried in later rounds until its message is outdated, and delays no other channel.
  */
@@ -13,9 +14,10 @@ import { type Problem, type ProblemList } from '@etcd-kloset/health';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { createLimiter } from '@etcd-kloset/timing';
 import { Channel } from './channel.ts';
-import { type ChannelSettings, receivesCloudEvents } from './channel-settings.ts';
-import { type Change, listIncidentChangesToSend, type Situation } from './compare-incidents.ts';
+import { type ChannelSettings } from './channel-settings.ts';
+import { type Situation } from './compare-incidents.ts';
 import { planHeartbeat } from './heartbeat.ts';
+import { addIncidents, planMessages } from './plan-messages.ts';
 import { createReportedTest } from './reported-elsewhere.ts';
 import { type ChannelState, type NotifierState, type NotifierStateStore } from './state.ts';
 import { type IncidentRecorder, queueIncidentChanges } from './incident-recorders.ts';
@@ -40,8 +42,6 @@ const ROUND_MS = 10_000;
 const FIRST_RETRY_MS = 5000;
 const MAX_RETRY_MS = 5 * 60_000;
 const HEARTBEAT_EVERY_MS = 60_000;
-/** If a round has more than this many incidents of one kind, Slack, Teams and e-mail channels get one combined message. */
-const MAX_SEPARATE_MESSAGES = 3;
 
 export class Notifier {
   readonly #store: NotifierStateStore;
@@ -107,28 +107,33 @@ export class Notifier {
   async #deliverChanges(
     round: Round,
     settings: ChannelSettings,
-    { told: notifiedIncidents, retry: retryState }: ChannelState,
+    { told: previouslyTold, retry: retryState }: ChannelState,
     signal: AbortSignal,
     save: (state: ChannelState, isChanged: boolean) => Promise<void>,
   ): Promise<boolean> {
     const now = Date.parse(round.problemList.time);
-    const changes = listIncidentChangesToSend(round, settings, notifiedIncidents);
-    if (retryState !== undefined && Date.parse(retryState.at) > now) return changes.length === 0;
+    const { told, messages } = planMessages(round, settings, previouslyTold);
+    let notifiedIncidents = told;
+    // Changes that need no message are otherwise saved with the next delivery.
+    if (messages.length === 0 && !isDeepStrictEqual(told, previouslyTold))
+      await save({ told, retry: retryState }, true);
+    if (retryState !== undefined && Date.parse(retryState.at) > now) return messages.length === 0;
     const channel = new Channel(settings);
     const startedAt = performance.now();
-    for (const [index, batch] of batchChanges(changes, settings).entries()) {
+    for (const [index, batch] of messages.entries()) {
       if (index > 0) await sleep(this.#options.pauseMs ?? 1000);
       if (signal.aborted || performance.now() - startedAt > ROUND_MS) return false;
       const { isResolution } = batch[0]!;
       const incidents = batch.map(({ incident }) => incident);
       const dedupKeys = new Set(incidents.map(({ dedupKey }) => dedupKey));
-      const notifiedOutsideBatch = notifiedIncidents.filter(({ dedupKey }) => !dedupKeys.has(dedupKey));
       const failure = await this.#awaitAndReportDelivery(
         settings,
         channel.sendIncidents(incidents, isResolution),
       );
       if (failure === undefined) {
-        notifiedIncidents = isResolution ? notifiedOutsideBatch : [...notifiedOutsideBatch, ...incidents];
+        notifiedIncidents = isResolution
+          ? notifiedIncidents.filter(({ dedupKey }) => !dedupKeys.has(dedupKey))
+          : addIncidents(notifiedIncidents, incidents);
         retryState = undefined;
         await save({ told: notifiedIncidents }, true);
         continue;
@@ -138,10 +143,10 @@ export class Notifier {
       // an unknown alert.
       const mayHaveOpenedAlert = !isResolution && settings.format === 'pagerduty';
       if (mayHaveOpenedAlert)
-        notifiedIncidents = [
-          ...notifiedOutsideBatch,
-          ...incidents.map((incident) => ({ ...incident, isUnconfirmed: true })),
-        ];
+        notifiedIncidents = addIncidents(
+          notifiedIncidents,
+          incidents.map((incident) => ({ ...incident, isUnconfirmed: true })),
+        );
       await save(
         { told: notifiedIncidents, retry: planRetry(failure.error, retryState, now) },
         mayHaveOpenedAlert && retryState === undefined,
@@ -196,7 +201,7 @@ export function countUndelivered(
   state: NotifierState,
 ): number {
   if (channel.format === 'heartbeat') return 0;
-  return listIncidentChangesToSend(situation, channel, findChannelState(state, channel.name).told).length;
+  return planMessages(situation, channel, findChannelState(state, channel.name).told).messages.flat().length;
 }
 
 function findChannelState({ channels }: NotifierState, name: string): ChannelState {
@@ -217,18 +222,4 @@ function planRetry(error: unknown, previousRetry: ChannelState['retry'], now: nu
   const backOffMs = Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** (failureCount - 1));
   const waitMs = Math.max(backOffMs, typeof retryAfterMs === 'number' ? retryAfterMs : 0);
   return { failures: failureCount, at: new Date(now + waitMs).toISOString() };
-}
-
-/**
- * Groups the changes into messages. PagerDuty and CloudEvents channels get one message for each incident, and different
- * recovery commands are never combined.
- */
-function batchChanges(changes: readonly Change[], { format }: ChannelSettings): Change[][] {
-  if (format === 'pagerduty' || receivesCloudEvents(format)) return changes.map((change) => [change]);
-  const changesByProblemKind = Map.groupBy(changes, ({ isResolution, incident: { data } }) =>
-    isResolution ? data.code : `${data.code} ${data.severity} ${data.command ?? data.instructions ?? ''}`,
-  );
-  return [...changesByProblemKind.values()].flatMap((group) =>
-    group.length > MAX_SEPARATE_MESSAGES ? [group] : group.map((change) => [change]),
-  );
 }

@@ -1,4 +1,4 @@
-import { type ProblemList } from '@etcd-kloset/health';
+import { type ProblemList, type SharedCause } from '@etcd-kloset/health';
 import { type EventData } from '@etcd-kloset/jobs/webhooks';
 
 /** Where a notifier keeps its state between rounds. */
@@ -38,8 +38,11 @@ export interface HeartbeatState {
 export interface NotifiedIncident {
   /** The incident as it was last sent to the channel. */
   readonly data: EventData<'problem.opened'>;
-  /** Identifies the alert in PagerDuty. */
+  /** Identifies the alert in PagerDuty. Incidents that were reported as one, because of their cause, have the same key. */
   readonly dedupKey: string;
+  readonly sharedCause?: SharedCause | undefined;
+  /** The incident has ended, and its resolution waits for the others with the same key. */
+  readonly hasEnded?: boolean | undefined;
   /** The delivery failed, but the receiver may still have received the message. */
   readonly isUnconfirmed?: boolean | undefined;
 }

@@ -51,6 +51,8 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly backupsExpireAt?: string | undefined;
   /** The cluster's backups do not depend on the services, so an outage of the services does not affect them. */
   readonly backsItselfUp?: boolean | undefined;
+  /** Set for a cluster that the services back up. Clusters with the same text reach the same etcd. */
+  readonly etcdAddress?: string | undefined;
   /** When the cluster disappeared from the services' configuration file, unless it has been backed up since. */
   readonly droppedAt?: string | undefined;
   /** Why the stored evidence may be outdated. */

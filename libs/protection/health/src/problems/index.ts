@@ -42,6 +42,8 @@ export {
   PROBLEM_ACTIONS,
   type ProblemAction,
   type ProblemList,
+  type SharedCause,
 } from './problem.ts';
+export { groupClustersByScope } from './shared-causes.ts';
 export { concernsPlatformTeam, toTeamProblems, toTeamTexts } from './team-problems.ts';
 export { isUndoneByWriteBack } from './undone-deletion.ts';

@@ -20,6 +20,7 @@ import { type Candidate, linkProblemsToCauses } from './link-causes.ts';
 import { PROBLEM_CODES, PROBLEM_KINDS, type ProblemCode, SEVERITIES } from './problem-kinds.ts';
 import { type Finding, type Problem, type ProblemList, type UnconfirmedCluster } from './problem.ts';
 import { READINESS_SETTLE_MS } from './readiness-findings.ts';
+import { findSharedCause } from './shared-causes.ts';
 
 export interface ListOptions {
   readonly now: Date;
@@ -79,7 +80,9 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
         buildProblemId(finding.code, clusterLocation, finding.subject),
       );
       const gracePeriodReason = wasAlreadyOpen ? undefined : findGracePeriodReason(finding, cluster, now);
-      if (gracePeriodReason === undefined) addFinding(finding, clusterLocation, [cluster.name]);
+      const sharedCause = findSharedCause(finding, cluster);
+      if (gracePeriodReason === undefined)
+        addFinding({ ...finding, sharedCause }, clusterLocation, [cluster.name]);
       else postponedCodes.push(finding.code);
       firstGracePeriodReason ??= gracePeriodReason;
     }

@@ -44,8 +44,16 @@ export interface Problem {
   readonly incident?: string | undefined;
   /** The id of the problem that explains this one. Notifications report only that problem. */
   readonly causedBy?: string | undefined;
+  /** Set if other clusters can have the problem for the same reason. */
+  readonly sharedCause?: SharedCause | undefined;
   /** When an outage ended (RFC 3339). It stays open while its clusters catch up. */
   readonly endedAt?: string | undefined;
+}
+
+export interface SharedCause {
+  /** What the clusters have in common: their etcd, or the services that write to their store. */
+  readonly scope: string;
+  readonly fault: string;
 }
 
 /** The open problems of an installation. It is plain JSON, and is passed back in when the next list is derived. */
@@ -83,6 +91,7 @@ export interface Finding extends Pick<
   | 'acknowledgement'
   | 'incident'
   | 'endedAt'
+  | 'sharedCause'
   | 'hasUnknownClusters'
 > {
   /** Distinguishes several problems of one kind in the same place. */
