@@ -15,7 +15,8 @@ export type BackgroundTask = Background | (() => void | Promise<void>);
 
 /**
  * Base class for providers that work outside of requests. Their tasks start with the application and stop as soon as
- * shutdown is requested. Every replica runs all tasks, so each task must be safe to run concurrently.
+ * shutdown is requested. Each task must be safe to run on several replicas at once, even if it normally runs only on the
+ * notifier.
  */
 export abstract class BackgroundService implements OnApplicationBootstrap, BeforeApplicationShutdown {
   @Inject(BOOT) protected readonly boot!: Boot;

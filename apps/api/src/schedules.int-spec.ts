@@ -1,4 +1,4 @@
-import { keys, openQueue, readRequestState, writeRequestState } from '@etcd-kloset/jobs/internal';
+import { emitEvent, keys, openQueue, readRequestState, writeRequestState } from '@etcd-kloset/jobs/internal';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { findLastDueTime, GRACE_MS } from '@etcd-kloset/tasks';
 import { buildScheduledRequestId } from './schedules/start-due-backups.ts';
@@ -59,8 +59,12 @@ await describeWith(requireRedis(), 'backup schedules', (program) => {
     return until(async () => {
       // Repeated, because the other replica may overwrite the state while it registers the cluster.
       await client.hset(keys.schedule(prefix, `since/${name}`), 'since', since.toISOString());
-      // Changing another cluster wakes the scheduler on both replicas.
-      await put('other');
+      // The event wakes the scheduler on both replicas.
+      await emitEvent(api.boot.redis, 'cluster.changed', {
+        cluster: name,
+        store: 'main',
+        requestedBy: 'test',
+      });
       return result();
     }, holds);
   };
@@ -189,7 +193,7 @@ await describeWith(requireRedis(), 'backup schedules', (program) => {
     await client.hset(firstSeen, 'former', 0);
     const body = { ...at, schedule: hourly, objectiveSeconds: 3600 };
     await call(api, 'putCluster', 201, { params: { cluster: 'former' }, body });
-    // Clusters are processed in the order of their names.
+    // Clusters are processed in the order of their events.
     await put('latter', hourly);
     await until(
       () => client.hget(since('latter'), 'times'),

@@ -62,7 +62,7 @@ export class AccessLogService {
     this.log(actor, { ...backup, action, detail });
     let error: unknown;
     const warn = (cause: unknown): undefined => void (error = cause);
-    const home = this.clusterAccess.listLastKnown().find(({ name }) => name === cluster)?.store ?? store;
+    const home = this.clusterAccess.getLastKnown(cluster)?.store ?? store;
     const record = {
       action,
       detail: home === store ? detail : `${detail}, from the store ${store}`,

@@ -14,8 +14,8 @@ import { noteUsedBackup } from '../request-access.ts';
 
 type Inventory = Pick<InventoryService, 'isRetired' | 'listDiscovered'>;
 
-/** Limits how many label sets are kept, including those of removed clusters. */
-const MAX_CACHED_LABEL_SETS = 10_000;
+/** Limits how many label sets of removed clusters are kept. */
+const MAX_FORMER_LABEL_SETS = 10_000;
 
 /**
  * Looks up clusters and decides which of them a caller may see. While Redis is unavailable, reads use the
@@ -23,8 +23,8 @@ const MAX_CACHED_LABEL_SETS = 10_000;
  */
 @Injectable()
 export class ClusterAccessService {
-  #knownClusters: readonly RegisteredCluster[] = [];
-  #definedClusters: readonly RegisteredCluster[] = [];
+  #knownClusters = new Map<string, RegisteredCluster>();
+  #definedClusters = new Map<string, RegisteredCluster>();
   #retiredClusters: readonly RegisteredCluster[] = [];
   #hasLoadedClusters = false;
   readonly #labelsByCluster = new Map<string, Readonly<Record<string, string>>>();
@@ -45,21 +45,22 @@ export class ClusterAccessService {
   /** All clusters that are not retired, with or without a definition, sorted by name. */
   async listAll(): Promise<readonly RegisteredCluster[]> {
     try {
-      this.#definedClusters = await this.#redisMonitor.runIfAvailable(() =>
-        withRedisTimeout(this.#boot.registry.list()),
+      this.#definedClusters = indexByName(
+        await this.#redisMonitor.runIfAvailable(() => withRedisTimeout(this.#boot.registry.list())),
       );
     } catch (error) {
       if (toRedisError(error) === undefined || !this.#hasLoadedClusters) throw error;
     }
-    const definedNames = new Set(this.#definedClusters.map(({ name }) => name));
-    const discovered = this.#inventory.listDiscovered((name) => !definedNames.has(name));
-    this.#cacheClusters([...this.#definedClusters, ...discovered].sort((a, b) => (a.name < b.name ? -1 : 1)));
-    return this.#knownClusters;
+    const discovered = this.#inventory.listDiscovered((name) => !this.#definedClusters.has(name));
+    this.#cacheClusters(
+      [...this.#definedClusters.values(), ...discovered].sort((a, b) => (a.name < b.name ? -1 : 1)),
+    );
+    return this.listLastKnown();
   }
 
   /** The store that a cluster was last known to be backed up to. */
   readonly findOwnStore = (cluster: string): string | undefined =>
-    this.#knownClusters.find(({ name }) => name === cluster)?.store;
+    this.getLastKnown(cluster)?.store;
 
   /** The retired clusters as of the last call of `listAll`, sorted by name. */
   listRetired(): readonly RegisteredCluster[] {
@@ -106,17 +107,18 @@ export class ClusterAccessService {
       return await this.requireCluster(principal, name);
     } catch (error) {
       if (!(error instanceof JobsError) || !this.#hasLoadedClusters) throw error;
-      return requireVisibleCluster(
-        principal,
-        name,
-        this.#knownClusters.find((cluster) => cluster.name === name),
-      );
+      return requireVisibleCluster(principal, name, this.getLastKnown(name));
     }
   }
 
-  /** The last known list, without any I/O. */
+  /** The last known list, without any I/O. The clusters that `find` has learned of since come last. */
   listLastKnown(): readonly RegisteredCluster[] {
-    return this.#knownClusters;
+    return [...this.#knownClusters.values()];
+  }
+
+  /** A cluster of the last known list. */
+  getLastKnown(name: string): RegisteredCluster | undefined {
+    return this.#knownClusters.get(name);
   }
 
   /** Whether the caller may see data about this cluster. A removed cluster is judged by its last labels. */
@@ -148,7 +150,7 @@ export class ClusterAccessService {
   }
 
   #cacheClusters(clusters: readonly RegisteredCluster[]): void {
-    this.#knownClusters = clusters.filter((each) => !this.#inventory.isRetired(each));
+    this.#knownClusters = indexByName(clusters.filter((each) => !this.#inventory.isRetired(each)));
     this.#retiredClusters = clusters.filter((each) => this.#inventory.isRetired(each));
     this.#hasLoadedClusters = true;
     for (const cluster of clusters.filter(hasAssignedLabels)) {
@@ -157,21 +159,32 @@ export class ClusterAccessService {
       this.#labelsByCluster.set(cluster.name, cluster.labels);
     }
     for (const name of this.#labelsByCluster.keys()) {
-      if (this.#labelsByCluster.size <= MAX_CACHED_LABEL_SETS) break;
+      if (this.#labelsByCluster.size <= clusters.length + MAX_FORMER_LABEL_SETS) break;
       this.#labelsByCluster.delete(name);
     }
   }
 
   /** Finds a cluster that is not retired, and remembers its labels in case it is removed soon afterwards. */
   async find(name: string): Promise<RegisteredCluster | undefined> {
+    const defined = await this.#redisMonitor.runIfAvailable(() =>
+      withRedisTimeout(this.#boot.registry.get(name)),
+    );
+    if (defined !== undefined) {
+      this.#definedClusters.set(name, defined);
+      this.#knownClusters.set(name, defined);
+    }
     const cluster =
-      (await this.#redisMonitor.runIfAvailable(() => withRedisTimeout(this.#boot.registry.get(name)))) ??
+      defined ??
       this.#inventory
         .listDiscovered((each) => each === name)
         .find((each) => !this.#inventory.isRetired(each));
     if (cluster !== undefined && hasAssignedLabels(cluster)) this.#labelsByCluster.set(name, cluster.labels);
     return cluster;
   }
+}
+
+function indexByName(clusters: readonly RegisteredCluster[]): Map<string, RegisteredCluster> {
+  return new Map(clusters.map((cluster) => [cluster.name, cluster]));
 }
 
 function hasAssignedLabels({ origin, labels }: RegisteredCluster): boolean {

@@ -160,10 +160,11 @@ export class ClustersService {
       storeIndex.listStoreStates().map(({ name }) => storeIndex.updateCluster(name, cluster)),
       STORE_SCAN_TIMEOUT_MS,
     );
-    await this.clusterAccess.listAll();
     for (const state of storeIndex.listStoreStates()) {
       const { newest } = findNewestClusterSnapshots(state, cluster);
       if (newest === undefined) continue;
+      // Only the whole list has the labels of a cluster that has left the configuration file.
+      await this.clusterAccess.listAll();
       const labels =
         this.clusterAccess.getLabels(cluster) ??
         (await findOwnerLabels(this.boot.stores, { store: state.name, cluster, id: newest.id }));

@@ -1,7 +1,9 @@
+import { MINUTE_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
+import { ProblemMonitor } from '../problems/problem-monitor.ts';
 import { ClustersService } from './clusters.service.ts';
-import { startPolicyRecorder } from './record-policies.ts';
+import { createPolicyRecorder } from './record-policies.ts';
 
 /** Records policies, and emits cluster events when a reload of the configuration changes its clusters. */
 @Injectable()
@@ -10,7 +12,11 @@ export class ClusterTasks extends BackgroundService {
 
   protected start(): BackgroundTask[] {
     return [
-      startPolicyRecorder(this.boot),
+      ProblemMonitor.getOrCreate(this.boot).startNotifierLoop(
+        'policies',
+        MINUTE_MS,
+        createPolicyRecorder(this.boot),
+      ),
       this.boot.live.onChange(
         (before, after) => void this.clusters.emitReloadEvents(before.clusters, after.clusters),
       ),

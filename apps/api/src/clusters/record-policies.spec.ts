@@ -7,8 +7,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { createMemoryStorage, newStore, putRecord } from '@etcd-kloset/kloset/testing';
 import { type Boot, buildConfigurationFromObject } from '@etcd-kloset/platform';
-import { pollUntil } from '@etcd-kloset/timing';
-import { startPolicyRecorder } from './record-policies.ts';
+import { createPolicyRecorder } from './record-policies.ts';
 
 it('the API records the policy of a definition with its writer key, and again after a change', async () => {
   const { store, bundle } = await newStore(createMemoryStorage());
@@ -20,20 +19,17 @@ it('the API records the policy of a definition with its writer key, and again af
   });
   const definition = { ...config.clusters['prod']! };
   const registry = { list: () => [{ ...definition }], getFromStore: () => definition };
-  const recorder = startPolicyRecorder(
-    { config, log: console, registry, stores: { open: () => cluster } } as unknown as Boot,
-    1,
-  );
-  try {
-    for (const seconds of [600, 1200]) {
-      definition.objectiveSeconds = seconds;
-      const isRecorded = async (): Promise<boolean> =>
-        (await readPolicy(cluster)).policy?.rpoMs === seconds * 1000;
-      expect(await pollUntil(isRecorded, { intervalMs: 5, timeoutMs: 20_000, onTimeout: () => false })).toBe(
-        true,
-      );
-    }
-  } finally {
-    await recorder.stop();
+  const runRound = createPolicyRecorder({
+    config,
+    log: console,
+    registry,
+    stores: { open: () => cluster },
+  } as unknown as Boot);
+  const { signal } = new AbortController();
+  for (const seconds of [600, 1200]) {
+    definition.objectiveSeconds = seconds;
+    await runRound(signal);
+    await runRound(signal);
+    expect((await readPolicy(cluster)).policy?.rpoMs).toBe(seconds * 1000);
   }
 });

@@ -1,32 +1,22 @@
 import { clusterByName, listClusterIds } from '@etcd-kloset/kloset';
-import {
-  type Background,
-  backsItselfUp,
-  type Boot,
-  recordConfiguredPolicy,
-  startBackgroundLoop,
-} from '@etcd-kloset/platform';
-
-const EVERY_MS = 60_000;
+import { backsItselfUp, type Boot, recordConfiguredPolicy } from '@etcd-kloset/platform';
+import { mapWithYields } from '@etcd-kloset/timing';
 
 /**
- * Records the policy of each new or changed definition, so that `status` knows it also where no maintenance worker runs.
- * A definition is recorded once it has lasted for a round, which lets that worker's stronger key come first at a start.
+ * Returns a round that records the policy of each new or changed definition, so that `status` knows it also where no
+ * maintenance worker runs. A definition is recorded once it has lasted for a round, which lets that worker's stronger key
+ * come first at a start.
  */
-export function startPolicyRecorder(
+export function createPolicyRecorder(
   boot: Pick<Boot, 'config' | 'log' | 'registry' | 'stores'>,
-  everyMs = EVERY_MS,
-): Background {
+): (signal: AbortSignal) => Promise<void> {
   const { log, registry, stores } = boot;
   let isRecordedByDefinition = new Map<string, boolean>();
-  return startBackgroundLoop({ name: 'policies', log, everyMs }, async (signal) => {
+  return async (signal) => {
     const definitions = (await registry.list()).filter((each) => !backsItselfUp(each));
-    const pending = definitions.filter((each) => isRecordedByDefinition.get(JSON.stringify(each)) === false);
-    isRecordedByDefinition = new Map(
-      definitions
-        .map((each) => JSON.stringify(each))
-        .map((key) => [key, isRecordedByDefinition.get(key) ?? false]),
-    );
+    const keys = await mapWithYields(definitions, (each) => JSON.stringify(each));
+    const pending = definitions.filter((_, index) => isRecordedByDefinition.get(keys[index]!) === false);
+    isRecordedByDefinition = new Map(keys.map((key) => [key, isRecordedByDefinition.get(key) ?? false]));
     for (const [name, inStore] of Map.groupBy(pending, ({ store }) => store)) {
       try {
         const { store, ring } = await stores.open(name, 'read');
@@ -45,5 +35,5 @@ export function startPolicyRecorder(
         });
       }
     }
-  });
+  };
 }

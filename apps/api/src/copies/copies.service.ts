@@ -17,6 +17,7 @@ import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { hasSnapshot } from '../store-index/store-state.ts';
 import { type CopyState, readCopyState, mayHaveFinishedSinceScan } from './copy-state.ts';
 import { type StoreComparison } from './reconcile-copies.ts';
+import { type ReplicationSummary } from './replication-summaries.ts';
 import { isInStore, listReplicationTargets } from './replication-targets.ts';
 import { type IsCopyDue, createDueCopyCheck } from './target-retention.ts';
 import { ReadingsService } from '../store-index/readings.service.ts';
@@ -28,8 +29,10 @@ export class CopiesService {
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(Queues) private readonly queues!: Queues;
 
-  /** The latest comparison of each source store with its target, by `from/to`. `CopyTasks` updates it. */
+  /** The latest comparison of each source store with its target, by `from/to`. `CopyTasks` updates it on the notifier. */
   readonly comparisons = new Map<string, StoreComparison>();
+  /** The figures of the notifier's comparisons, on every replica. */
+  summaries: readonly ReplicationSummary[] = [];
   readonly isCopyDue: IsCopyDue;
   readonly #boot: Boot;
   readonly #storeIndex: StoreIndexService;

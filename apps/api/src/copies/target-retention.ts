@@ -24,7 +24,7 @@ interface DueCopies {
 
 export function createDueCopyCheck(
   config: Pick<Configuration, 'stores'>,
-  clusterAccess: Pick<ClusterAccessService, 'listLastKnown'>,
+  clusterAccess: Pick<ClusterAccessService, 'getLastKnown'>,
   storeIndex: Pick<StoreIndexService, 'get'>,
   readings: Pick<ReadingsService, 'get'>,
 ): IsCopyDue {
@@ -34,7 +34,7 @@ export function createDueCopyCheck(
     const [source, target] = [from, to].map((store) => storeIndex.get(store)?.clustersByFolder.get(folder));
     if (target?.forgottenIds.includes(snapshot) === true) return false;
     if (source === undefined) return true;
-    const definition = clusterAccess.listLastKnown().find(({ name }) => name === source.cluster);
+    const definition = clusterAccess.getLastKnown(source.cluster);
     const { stored } = readings.get({ name: source.cluster, store: from }).reading ?? {};
     const policy = resolveTargetPolicy(config, to, definition, stored ?? {});
     const isExpired = haveBackupsExpired(stored ?? {}, policy, new Date());

@@ -20,6 +20,7 @@ import {
   wasCommitEmitted,
 } from '@etcd-kloset/jobs/internal';
 import { BOOT, type Boot } from '@etcd-kloset/platform';
+import { mapWithYields } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { CopiesService } from '../copies/copies.service.ts';
 import { createIsReplicaCheck } from '../copies/copy-state.ts';
@@ -76,7 +77,7 @@ export class DerivedEventsService {
     const foundSinceMs = Math.max(sinceMs, await this.#readOrRecordTime('found-since', startMs - UPGRADE_MS));
     const homeStores = new Map(clusters.map(({ name, store }) => [name, store]));
     for (const store of this.boot.stores.names)
-      for (const { name } of this.storeIndex.listClusters(store) ?? []) {
+      await mapWithYields(this.storeIndex.listClusters(store) ?? [], async ({ name }) => {
         signal.throwIfAborted();
         await this.#emitClusterResults(
           { store, cluster: name },
@@ -84,7 +85,7 @@ export class DerivedEventsService {
           foundSinceMs,
           homeStores.get(name) === store,
         );
-      }
+      });
   }
 
   async #readOrRecordTime(name: string, timeMs: number): Promise<number> {

@@ -49,17 +49,13 @@ export class InventoryService {
    * left the configuration file before its first backup has lost nothing.
    */
   async rememberLostClusters(store: string, problems: readonly Problem[]): Promise<void> {
+    const knownNames = new Set(this.listInStore(store).map(({ name }) => name));
     for (const {
       code,
       clusters: [name],
       ...problem
     } of problems) {
-      if (
-        problem.store !== store ||
-        name === undefined ||
-        this.listInStore(store).some((each) => each.name === name)
-      )
-        continue;
+      if (problem.store !== store || name === undefined || knownNames.has(name)) continue;
       const wasConfigured =
         Object.hasOwn(this.boot.config.clusters, name) || this.#findDropped({ name, store }) !== undefined;
       if (code === 'store.tampered' || (code === 'backup.missing' && !wasConfigured))

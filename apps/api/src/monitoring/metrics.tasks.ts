@@ -44,7 +44,7 @@ export class MetricsTasks extends BackgroundService {
         clusterAccess: this.clusterAccess,
         storeIndex: this.storeIndex,
         staging: this.staging,
-        listStoreComparisons: () => [...this.copies.comparisons.values()],
+        listReplicationSummaries: () => this.copies.summaries,
         runs: this.runHistory,
         listStored: () =>
           withStored(this.boot.stores.names.flatMap((store) => this.inventory.listInStore(store))),

@@ -19,7 +19,7 @@ import {
 import { type ClusterReading, toMaintenanceEvidence } from '@etcd-kloset/health';
 import { type Boot } from '@etcd-kloset/platform';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
-import { type StoreComparison } from '../copies/reconcile-copies.ts';
+import { type ReplicationSummary } from '../copies/replication-summaries.ts';
 import { listReplications } from '../copies/replication-targets.ts';
 import { type ClusterPlace } from '../store-index/readings.service.ts';
 import { type RedisMonitor } from '../redis/redis-monitor.ts';
@@ -36,7 +36,7 @@ interface MetricSources {
   readonly clusterAccess: ClusterAccessService;
   readonly storeIndex: StoreIndexService;
   readonly staging: Staging;
-  readonly listStoreComparisons: () => readonly StoreComparison[];
+  readonly listReplicationSummaries: () => readonly ReplicationSummary[];
   readonly runs: RunHistoryService;
   readonly listStored: () => readonly StoredCluster[];
 }
@@ -53,7 +53,7 @@ export function registerStoreAndQueueGauges(
     clusterAccess,
     storeIndex,
     staging,
-    listStoreComparisons,
+    listReplicationSummaries,
     runs: runHistory,
     listStored,
   }: MetricSources,
@@ -110,7 +110,7 @@ export function registerStoreAndQueueGauges(
         })),
       ),
     ),
-    ...registerReplicationGauges(metrics, config, listStoreComparisons),
+    ...registerReplicationGauges(metrics, config, listReplicationSummaries),
     ...registerMaintenanceGauges(metrics, stores.names, runHistory, listStored),
     metrics.queueJobs.observe(async () =>
       (await readQueueDepths()).flatMap(({ queue, waiting, active, delayed, waitingChildren, failed }) =>
@@ -194,22 +194,19 @@ function registerMaintenanceGauges(
 function registerReplicationGauges(
   metrics: Boot['metrics'],
   config: Boot['config'],
-  listStoreComparisons: () => readonly StoreComparison[],
+  listReplicationSummaries: () => readonly ReplicationSummary[],
 ): (() => void)[] {
   if (listReplications(config).length === 0) return [];
   return [
     metrics.copyLag.observe(() =>
-      listStoreComparisons().map(({ from, to: store, oldest: oldestUncopiedSnapshot }) => ({
-        value:
-          oldestUncopiedSnapshot === undefined
-            ? 0
-            : Math.max(0, (Date.now() - oldestUncopiedSnapshot.time.getTime()) / 1000),
+      listReplicationSummaries().map(({ from, to: store, oldestMissing }) => ({
+        value: oldestMissing === undefined ? 0 : Math.max(0, (Date.now() - oldestMissing.getTime()) / 1000),
         labels: { from, store },
       })),
     ),
     metrics.copyLagLimit.observe(() => [{ value: config.replication.lagAfter / 1000, labels: {} }]),
     metrics.copies.observe(() =>
-      listStoreComparisons().flatMap(({ from, to: store, states: countsByCopyState }) =>
+      listReplicationSummaries().flatMap(({ from, to: store, states: countsByCopyState }) =>
         Object.entries(countsByCopyState).map(([state, value]) => ({
           value,
           labels: { from, store, state },

@@ -6,7 +6,10 @@ import { EventHubService } from '../event-hub/event-hub.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
-import { ReadingsService } from '../store-index/readings.service.ts';
+import { startClusterEventLoop } from '../event-hub/start-cluster-event-loop.ts';
+import { ProblemMonitor } from '../problems/problem-monitor.ts';
+import { IF_OUTDATED, ReadingsService } from '../store-index/readings.service.ts';
+import { waitForAllWithTimeout } from '../store-index/wait-for-all.ts';
 import { updateReadings } from './update-readings.ts';
 import { updateMeasures } from './update-measures.ts';
 
@@ -17,6 +20,8 @@ const REBUILD_INTERVAL_MS = 24 * 60 * MINUTE_MS;
 
 /** A measurement that has failed is repeated after this time. */
 const MEASURE_AGAIN_MS = 60 * MINUTE_MS;
+
+const READ_TIMEOUT_MS = 1000;
 
 /** Keeps the store index, the clusters' readings and the cluster registry in step with the stores. */
 @Injectable()
@@ -57,8 +62,14 @@ export class StoreScanTasks extends BackgroundService {
         if (!['cluster.gap', 'cluster.registered', 'cluster.removed'].includes(type)) return;
         const { store, cluster } = data as { store: string; cluster: string };
         this.readings.markChanged({ name: cluster, store }, id);
-        loopsByStore.get(store)?.reading.wake();
+        // Only a round finds out whether a removed cluster is retired.
+        if (type === 'cluster.removed') loopsByStore.get(store)?.reading.wake();
       }),
+      startClusterEventLoop(
+        this.eventHub,
+        { name: 'changed clusters', log, types: ['cluster.gap', 'cluster.registered'] },
+        (name) => this.#readCluster(name),
+      ),
     ];
   }
 
@@ -81,6 +92,14 @@ export class StoreScanTasks extends BackgroundService {
     };
   }
 
+  async #readCluster(name: string): Promise<void> {
+    const cluster = await this.clusterAccess.find(name);
+    const state = cluster && this.storeIndex.get(cluster.store);
+    if (cluster === undefined || state?.scannedAt === undefined || state.error !== undefined) return;
+    // A store that hangs must not delay the clusters of the others.
+    await waitForAllWithTimeout([this.readings.update(cluster, IF_OUTDATED)], READ_TIMEOUT_MS);
+  }
+
   async #readClusters(store: string, signal: AbortSignal): Promise<void> {
     const { scannedAt, error } = this.storeIndex.get(store)!;
     if (this.storeIndex.listClusters(store) === undefined || error !== undefined) return;
@@ -89,7 +108,15 @@ export class StoreScanTasks extends BackgroundService {
     const active = (await this.clusterAccess.listAll()).filter((each) => each.store === store);
     const activeNames = new Set(active.map(({ name }) => name));
     const others = this.inventory.listInStore(store).filter(({ name }) => !activeNames.has(name));
-    await updateReadings(this.readings, this.boot.config.api, store, active, others, signal);
+    const { isStandby } = ProblemMonitor.getOrCreate(this.boot);
+    await updateReadings(
+      this.readings,
+      { ...this.boot.config.api, isStandby },
+      store,
+      active,
+      others,
+      signal,
+    );
   }
 }
 

@@ -5,6 +5,8 @@ import { type ClusterPlace, type ReadingsService } from '../store-index/readings
 
 /** No worker reports the changes of a cluster that backs itself up, so it is checked at least in every third round. */
 const ROUNDS_BETWEEN_CHECKS = 2.5;
+/** A standby replica checks a cluster only if the notifier is this many rounds late. */
+const STANDBY_ROUNDS = 3;
 const CLUSTERS_AT_ONCE = 4;
 
 /**
@@ -15,7 +17,7 @@ const CLUSTERS_AT_ONCE = 4;
  */
 export async function updateReadings(
   readings: ReadingsService,
-  { storeScan, storeListings }: Configuration['api'],
+  { storeScan, storeListings, isStandby = false }: Configuration['api'] & { readonly isStandby?: boolean },
   store: string,
   active: readonly RegisteredCluster[],
   others: readonly ClusterPlace[],
@@ -41,13 +43,16 @@ export async function updateReadings(
     })),
     ...others.map((place) => ({ place, checkMs: budgetRounds * storeScan, readMs: 6 * HOUR_MS })),
   ];
-  await mapConcurrently(
-    [...updates.entries()],
-    CLUSTERS_AT_ONCE,
-    async ([index, { place, checkMs, readMs }]) => {
-      signal.throwIfAborted();
+  const due = updates
+    .map(({ place, checkMs, readMs }, index) => ({
+      place,
+      checkMs: checkMs + (isStandby ? STANDBY_ROUNDS * storeScan : 0),
       // The periods differ by up to a fifth, so that the complete reads of a fleet do not fall into one round.
-      await readings.update(place, { checkMs, readMs: readMs * (1 - index / updates.length / 5) });
-    },
-  );
+      readMs: readMs * (1 - index / updates.length / 5),
+    }))
+    .filter((update) => !readings.isRecentEnough(update.place, update));
+  await mapConcurrently(due, CLUSTERS_AT_ONCE, async ({ place, ...maxAges }) => {
+    signal.throwIfAborted();
+    await readings.update(place, maxAges);
+  });
 }

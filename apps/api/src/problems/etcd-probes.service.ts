@@ -15,12 +15,16 @@ import {
   getActiveFollowSeconds,
   getActiveSchedule,
 } from '@etcd-kloset/platform';
-import { createLimiter, HOUR_MS } from '@etcd-kloset/timing';
+import { createLimiter, HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { ReadingsService } from '../store-index/readings.service.ts';
 import { diagnoseError } from './diagnose-error.ts';
 
 const PROBE_INTERVAL_MS = 45_000;
+/** A large fleet is tested less often, at this pace, because each test opens a connection. */
+const PROBE_SPACING_MS = 100;
+/** It leaves room for a slow test before the last result expires. */
+const MAX_PROBE_INTERVAL_MS = 20 * MINUTE_MS;
 const PROBES_AT_ONCE = 16;
 
 type ProbeResult = Pick<Awaited<ReturnType<typeof probeForBackup>>, 'obstacle' | 'quorumLoss'>;
@@ -59,44 +63,60 @@ export class EtcdProbesService {
   ): void {
     const previousStates = this.#states;
     this.#states = new Map();
-    for (const cluster of clusters.filter((each) => !backsItselfUp(each))) {
+    const served = clusters.filter((each) => !backsItselfUp(each));
+    const cycleMs = Math.min(served.length * PROBE_SPACING_MS, MAX_PROBE_INTERVAL_MS);
+    const quietPauseMs = Math.max(PROBE_INTERVAL_MS, cycleMs);
+    for (const [index, cluster] of served.entries()) {
       const { name } = cluster;
-      const state = previousStates.get(name) ?? { dueAtMs: 0 };
+      if (this.readings.get(cluster).reading === undefined) continue;
+      // The first tests are spread too, except those that confirm or withdraw a stored finding.
+      const state = previousStates.get(name) ?? {
+        dueAtMs: this.#hasStoredFinding(cluster)
+          ? 0
+          : Date.now() + Math.floor((cycleMs * index) / served.length),
+      };
       this.#states.set(name, state);
-      if (Date.now() < state.dueAtMs || this.readings.get(cluster).reading === undefined) continue;
+      if (Date.now() < state.dueAtMs) continue;
       state.dueAtMs = Infinity;
       void this.#limit(() => this.#probeAndRecord(cluster, state, isReported, signal))
-        .then((pauseMs) => {
+        .then((pauseMs = quietPauseMs) => {
           state.testedAtMs = Date.now();
           return pauseMs;
         })
         .catch((error: unknown) => {
           if (!signal.aborted) this.boot.log.debug('etcd could not be tested.', { cluster: name, error });
-          return PROBE_INTERVAL_MS;
+          return quietPauseMs;
         })
         .then((pauseMs) => (state.dueAtMs = Date.now() + pauseMs));
     }
   }
 
-  /** @returns the time until the next test */
+  #hasStoredFinding(cluster: RegisteredCluster): boolean {
+    const obstacles = this.readings.get(cluster).reading?.stored.readiness?.obstacles ?? [];
+    return obstacles.some(({ host }) => host === API_REPORTER);
+  }
+
+  /** @returns the time until the next test, if this one has failed */
   async #probeAndRecord(
     cluster: RegisteredCluster,
     state: ProbeState,
     isReported: (cluster: string) => boolean,
     signal: AbortSignal,
-  ): Promise<number> {
+  ): Promise<number | undefined> {
     signal.throwIfAborted();
     // Only a backup proves that the services have reached this etcd. Without one, `recover` could not help either.
-    if (this.readings.get(cluster).reading?.stored.newest === undefined) return PROBE_INTERVAL_MS;
+    if (this.readings.get(cluster).reading?.stored.newest === undefined) return undefined;
     const isRegular = (getActiveSchedule(cluster) ?? getActiveFollowSeconds(cluster)) !== undefined;
     const { obstacle, quorumLoss } = isRegular ? await this.#probe(cluster, state, signal) : NO_OBSTACLE;
     const stored = this.readings.get(cluster).reading?.stored;
-    if (stored?.newest === undefined) return PROBE_INTERVAL_MS;
-    const isRecorded = stored.readiness?.obstacles.some(({ host }) => host === API_REPORTER) === true;
+    if (stored?.newest === undefined) return undefined;
     // The files that a definition names may exist only on the snapshot worker.
     const isFault =
       obstacle !== undefined && obstacle.code.startsWith('etcd.') && obstacle.code !== 'etcd.file';
-    if (isRecorded || (isFault && (quorumLoss !== undefined || !isReported(cluster.name)))) {
+    if (
+      this.#hasStoredFinding(cluster) ||
+      (isFault && (quorumLoss !== undefined || !isReported(cluster.name)))
+    ) {
       const { store, ring } = await this.boot.stores.open(cluster.store, 'read');
       const diagnosis = isFault ? diagnoseError(obstacle) : undefined;
       const failure = diagnosis && {
@@ -108,7 +128,8 @@ export class EtcdProbesService {
       if (await recordReadiness(clusterByName(store, ring, cluster.name), stored, finding, new Date()))
         await this.readings.update(cluster);
     }
-    return quorumLoss === undefined ? PROBE_INTERVAL_MS : QUORUM_CONFIRMATION_MS;
+    if (quorumLoss !== undefined) return QUORUM_CONFIRMATION_MS;
+    return isFault ? PROBE_INTERVAL_MS : undefined;
   }
 
   async #probe(cached: RegisteredCluster, state: ProbeState, signal: AbortSignal): Promise<ProbeResult> {

@@ -88,6 +88,11 @@ export class InstallationEvidenceService {
     );
   }
 
+  /** Returns why this replica cannot read a store. */
+  async findStoreError(name: string): Promise<StoreEvidence['error']> {
+    return (await this.boot.stores.checkHealth(name)).error ?? this.storeIndex.get(name)!.error;
+  }
+
   /**
    * @param storeByRegisteredCluster the store of each registered cluster, if they are known
    * @param maxWaitMs how long a backup may wait for a worker
@@ -98,13 +103,13 @@ export class InstallationEvidenceService {
     maxWaitMs: number,
     now: Date,
   ): Promise<StoreEvidence> {
-    const { stores, registry } = this.boot;
-    const [storeHealth, queueEvidence, lastRuns] = await Promise.all([
-      stores.checkHealth(name),
+    const { registry } = this.boot;
+    const [error, queueEvidence, lastRuns] = await Promise.all([
+      this.findStoreError(name),
       this.#tryReadFromRedis(() => this.#readStoreQueueEvidence(name, maxWaitMs)),
       this.runHistory.readCached(name),
     ]);
-    const { error, endangeredBy: harmfulLifecycleRules } = this.storeIndex.get(name)!;
+    const { endangeredBy: harmfulLifecycleRules } = this.storeIndex.get(name)!;
     const retiredNames = new Set(this.clusterAccess.listRetired().map((each) => each.name));
     const places = this.inventory.listInStore(name).filter((each) => !retiredNames.has(each.name));
     const clusters = places.flatMap((place) => {
@@ -134,7 +139,7 @@ export class InstallationEvidenceService {
     const replicationComparisons = [...this.copies.comparisons.values()].filter(({ to }) => to === name);
     return {
       name,
-      error: storeHealth.error ?? error ?? queueEvidence?.rejectedWrite,
+      error: error ?? queueEvidence?.rejectedWrite,
       full: queueEvidence?.full,
       unservedQueues: queueEvidence?.unservedQueues,
       harmfulRules: harmfulLifecycleRules?.map(({ message }) => message),

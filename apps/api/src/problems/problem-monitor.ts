@@ -19,16 +19,13 @@ import { SharedState } from './shared-state.ts';
 import { createJournalRecorder, createStreamRecorder } from './incident-recorders.ts';
 
 export interface MonitorSource {
-  /**
-   * Gathers the evidence, and derives the next list.
-   *
-   * @param isStandby another replica notifies, and shares its list through Redis
-   */
+  /** Gathers the evidence, and derives the next list. */
   deriveProblemList(
     redisEvidence: RedisEvidence,
     previous: ProblemList | undefined,
-    isStandby: boolean,
-  ): Promise<Pick<Round, 'problemList' | 'labels'>>;
+  ): Promise<Pick<Round, 'problemList' | 'labels' | 'clusters'>>;
+  /** Runs instead of a round while another replica notifies, and shares its list through Redis. */
+  standBy?(list: ProblemList | undefined): Promise<void>;
   /** The name of a cluster's store. */
   findStore?(cluster: string): string | undefined;
   /** Runs on the notifying replica after each round in which Redis works. */
@@ -48,6 +45,8 @@ export class ProblemMonitor {
   readonly #boot: Boot;
   readonly #notifier: Notifier;
   readonly #election: NotifierElection;
+  readonly #notifierLoops = new Set<Rounds>();
+  #isStandby = true;
 
   /** A process has one monitor, which begins to run before the application if Redis is unavailable. */
   static getOrCreate(boot: Boot): ProblemMonitor {
@@ -66,6 +65,23 @@ export class ProblemMonitor {
         if (this.state.isRedisAvailable) new DeliveryLog(boot.fastRedis).record(webhook, failure);
       },
     });
+  }
+
+  /**
+   * Whether this replica leaves the rounds over the fleet to the notifier. While Redis is unavailable, no replica does,
+   * because it could not get their results.
+   */
+  get isStandby(): boolean {
+    return this.#isStandby;
+  }
+
+  /** Starts a loop that a standby replica skips. A replica that takes over runs a round at once. */
+  startNotifierLoop(name: string, everyMs: number, work: (signal: AbortSignal) => Promise<void>): Rounds {
+    const loop = startBackgroundLoop({ name, log: this.#boot.log, everyMs }, async (signal) => {
+      if (!this.#isStandby) await work(signal);
+    });
+    this.#notifierLoops.add(loop);
+    return loop;
   }
 
   startLoop(source: MonitorSource): Rounds {
@@ -87,24 +103,27 @@ export class ProblemMonitor {
     const { config, fastRedis } = this.#boot;
     const redisEvidence = await unlessAborted(this.#election.probeRedisAndElect(signal), signal);
     const isRedisUsable = redisEvidence.redisError === undefined;
+    const wasStandby = this.#isStandby;
+    this.#isStandby = isRedisUsable && !this.#election.isLeader;
+    if (this.#isStandby) {
+      await unlessAborted(Promise.resolve(source.standBy?.(this.state.current?.list)), signal);
+      return;
+    }
+    if (wasStandby) for (const loop of this.#notifierLoops) loop.wake();
     if (redisEvidence.wasRedisEmptied === true)
       await reportEventsLostWithRedis(fastRedis, config.webhooks, this.state.current?.list?.problems ?? []);
-    const problemListAndLabels = await unlessAborted(
-      source.deriveProblemList(
-        redisEvidence,
-        this.state.current?.list,
-        isRedisUsable && !this.#election.isLeader,
-      ),
+    const situation = await unlessAborted(
+      source.deriveProblemList(redisEvidence, this.state.current?.list),
       signal,
     );
     const findAccess = await prepareCommandAccess(
       this.#boot,
-      problemListAndLabels.problemList.problems,
+      situation.problemList.problems,
       (name) => source.findStore?.(name),
     );
     const notificationRound: Round = {
-      labels: problemListAndLabels.labels,
-      problemList: createSecretPathRedactor(config).redact(problemListAndLabels.problemList),
+      ...situation,
+      problemList: createSecretPathRedactor(config).redact(situation.problemList),
       channels: listChannelSettings(config),
       isFleet: true,
       findAccess,
@@ -113,7 +132,7 @@ export class ProblemMonitor {
       !this.#election.isLeader ||
       (isRedisUsable && !(await tryImportLegacyAlerts(fastRedis, this.state, notificationRound)))
     ) {
-      this.state.setProblemListInMemory(problemListAndLabels.problemList);
+      this.state.setProblemListInMemory(situation.problemList);
       return;
     }
     const recorders = {
@@ -123,7 +142,7 @@ export class ProblemMonitor {
       ),
     };
     await this.#notifier.runDeliveryRound({ ...notificationRound, recorders }, signal);
-    if (isRedisUsable) await source.afterRound?.(problemListAndLabels.problemList);
+    if (isRedisUsable) await source.afterRound?.(situation.problemList);
   }
 }
 

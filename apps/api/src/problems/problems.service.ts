@@ -7,12 +7,7 @@ import {
   type ProblemList,
 } from '@etcd-kloset/health';
 import { type RedisHandle, toJobFailure, toRedisError } from '@etcd-kloset/jobs/internal';
-import {
-  backsItselfUp,
-  type RegisteredCluster,
-  type Rounds,
-  startBackgroundLoop,
-} from '@etcd-kloset/platform';
+import { type RegisteredCluster, type Rounds, startBackgroundLoop } from '@etcd-kloset/platform';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
@@ -102,10 +97,8 @@ export class ProblemsService extends BackgroundService {
       ),
     ];
     const monitorLoop = ProblemMonitor.getOrCreate(this.boot).startLoop({
-      deriveProblemList: (redis, previous, isStandby) =>
-        isStandby
-          ? this.#probeWithoutAssessingClusters(previous)
-          : this.#probeAndAssessAllClusters(redis, previous),
+      deriveProblemList: (redis, previous) => this.#probeAndAssessAllClusters(redis, previous),
+      standBy: (list) => this.#probeOwnAccess(list),
       findStore: this.clusterAccess.findOwnStore,
       afterRound: async (list) => {
         await this.derivedEvents.emitProblemChanges({
@@ -189,17 +182,35 @@ export class ProblemsService extends BackgroundService {
     }
     this.#lastClusterEvidence = assessment.clusters;
     return {
-      problemList: assessment.problemList,
+      ...assessment,
       labels: new Map(registered.map(({ name, labels }) => [name, labels])),
     };
   }
 
-  /** A standby replica takes the clusters' problems from the notifier, but may be the only one that cannot reach a store. */
-  async #probeWithoutAssessingClusters(previous: ProblemList | undefined) {
-    const { registered, installation } = await this.#probeInstallation({}, previous);
-    const clusters = registered.map((each) => toUnjudged({ ...each, backsItselfUp: backsItselfUp(each) }));
-    const { problemList } = this.#judge({ ...installation, clusters }, previous, new Date());
-    return { problemList, labels: new Map<string, RegisteredCluster['labels']>() };
+  /** A standby replica takes the problems of the installation from the notifier, but may be the only one that cannot reach a store. */
+  async #probeOwnAccess(list: ProblemList | undefined): Promise<void> {
+    await this.#rememberLostClusters(list);
+    const storesAwaitingDefinitions = this.installationEvidence.listStoresAwaitingDefinitions();
+    this.#lastInstallationEvidence = {
+      stores: await Promise.all(
+        this.boot.stores.names.map(async (name) => ({
+          name,
+          error: await this.installationEvidence.findStoreError(name),
+          hasUnknownClusters: storesAwaitingDefinitions.includes(name),
+          undecided: PROBLEM_CODES,
+        })),
+      ),
+      services: { configurationError: this.boot.live.rejection, undecided: PROBLEM_CODES },
+    };
+  }
+
+  async #rememberLostClusters(list: ProblemList | undefined): Promise<void> {
+    for (const store of this.boot.stores.names.filter(
+      (name) => this.inventory.isKnown(name) && !this.#searchedStores.has(name),
+    )) {
+      await this.inventory.rememberLostClusters(store, list?.problems ?? []);
+      this.#searchedStores.add(store);
+    }
   }
 
   /** Lists the clusters, and gathers the evidence about the stores and the services. */
@@ -209,12 +220,7 @@ export class ProblemsService extends BackgroundService {
   ): Promise<{ registered: readonly RegisteredCluster[]; installation: Omit<Evidence, 'clusters'> }> {
     const { config, stores } = this.boot;
     const storesAwaitingDefinitions = this.installationEvidence.listStoresAwaitingDefinitions();
-    for (const store of stores.names.filter(
-      (name) => this.inventory.isKnown(name) && !this.#searchedStores.has(name),
-    )) {
-      await this.inventory.rememberLostClusters(store, previous?.problems ?? []);
-      this.#searchedStores.add(store);
-    }
+    await this.#rememberLostClusters(previous);
     const clusters = await this.clusterAccess.listAll().catch(ignoreRedisError);
     const registeredClusters = clusters ?? [];
     const mapClustersToStoresIfKnown = (store: string) =>

@@ -58,7 +58,7 @@ export class RequestTasks extends BackgroundService {
     const { redis, log, shutdownController } = this.boot;
     const answersByCluster = new Map<string, Promise<void>>();
     this.readings.onJournalListed = ({ name, store }, cluster, journal) => {
-      const definition = this.clusterAccess.listLastKnown().find((each) => each.name === name);
+      const definition = this.clusterAccess.getLastKnown(name);
       if (definition?.store !== store || backsItselfUp(definition) || answersByCluster.has(name)) return;
       const context = {
         redis,

@@ -1,11 +1,13 @@
 import { clusterByName } from '@etcd-kloset/kloset';
-import { startBackgroundLoop, getActiveSchedule } from '@etcd-kloset/platform';
+import { getActiveSchedule, type RegisteredCluster } from '@etcd-kloset/platform';
 import { listNextDueTimes, readUnservedSince } from '@etcd-kloset/tasks';
-import { mapConcurrently, MINUTE_MS, unlessAborted } from '@etcd-kloset/timing';
+import { createLimiter, mapConcurrently, MINUTE_MS, unlessAborted } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { EventHubService } from '../event-hub/event-hub.service.ts';
+import { startClusterEventLoop } from '../event-hub/start-cluster-event-loop.ts';
+import { ProblemMonitor } from '../problems/problem-monitor.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type SchedulerContext, removeLegacySchedulers, startDueBackups } from './start-due-backups.ts';
@@ -13,9 +15,11 @@ import { type SchedulerContext, removeLegacySchedulers, startDueBackups } from '
 const CLUSTERS_AT_ONCE = 8;
 /** How long one round may wait for a store in all. The next round asks about the remaining clusters. */
 const STORE_TIME_MS = 20_000;
-const WAKING_EVENTS = ['cluster.registered', 'cluster.changed', 'cluster.removed'];
 
-/** Looks for due snapshots at the next due time, when a cluster changes, and once a minute. */
+/**
+ * The notifier looks for due snapshots at the next due time, and once a minute. Every replica looks at a cluster that has
+ * changed, so that its new schedule also applies from then on if the notifier has just died.
+ */
 @Injectable()
 export class ScheduleTasks extends BackgroundService {
   @Inject(BACKGROUND_QUEUES) private readonly queues!: Queues;
@@ -27,31 +31,51 @@ export class ScheduleTasks extends BackgroundService {
     const { log, redis, metrics } = this.boot;
     const { queues } = this;
     const firstSeen: SchedulerContext['firstSeen'] = new Map();
+    // A round with an older definition must not overwrite the state of a changed schedule.
+    const runSerially = createLimiter(1);
     let wakeTimer: NodeJS.Timeout | undefined;
-    const loop = startBackgroundLoop({ name: 'schedules', log, everyMs: MINUTE_MS }, async (signal) => {
-      clearTimeout(wakeTimer);
+    let wakeAtMs = Infinity;
+    const startBackups = async (
+      clusters: readonly RegisteredCluster[],
+      signal: AbortSignal,
+    ): Promise<void> => {
       const startedAt = new Date();
       await removeLegacySchedulers(queues.requests);
-      const clusters = await this.clusterAccess.listAll();
       const context = { redis, queues, metrics, firstSeen, askStore: this.#createStoreReader(signal) };
       const errors: unknown[] = [];
+      let nextDueAtMs = wakeAtMs;
       await mapConcurrently(clusters, CLUSTERS_AT_ONCE, async (cluster) => {
         signal.throwIfAborted();
+        const schedule = getActiveSchedule(cluster);
+        if (schedule !== undefined)
+          nextDueAtMs = Math.min(nextDueAtMs, +listNextDueTimes(schedule, startedAt, 1)[0]!);
         // A failure for one cluster must not delay the others.
         await startDueBackups(context, cluster).catch((error: unknown) => errors.push(error));
       });
-      const nextDueTimesMs = clusters
-        .flatMap((cluster) => getActiveSchedule(cluster) ?? [])
-        .flatMap((schedule) => listNextDueTimes(schedule, startedAt, 1).map(Number));
-      const msUntilNextDueTime = Math.min(...nextDueTimesMs) - Date.now();
-      if (msUntilNextDueTime < MINUTE_MS && !signal.aborted)
-        wakeTimer = setTimeout(() => loop.wake(), Math.max(0, msUntilNextDueTime));
+      if (nextDueAtMs < Math.min(wakeAtMs, Date.now() + MINUTE_MS) && !signal.aborted) {
+        clearTimeout(wakeTimer);
+        wakeAtMs = nextDueAtMs;
+        wakeTimer = setTimeout(() => loop.wake(), Math.max(0, wakeAtMs - Date.now()));
+      }
       if (errors.length > 0) throw errors[0];
-    });
-    const stopListening = this.eventHub.listen(({ event }) => {
-      if (WAKING_EVENTS.includes(event.type)) loop.wake();
-    });
-    return [stopListening, { stop: () => loop.stop().then(() => clearTimeout(wakeTimer)) }];
+    };
+    const loop = ProblemMonitor.getOrCreate(this.boot).startNotifierLoop('schedules', MINUTE_MS, (signal) =>
+      runSerially(async () => {
+        clearTimeout(wakeTimer);
+        wakeAtMs = Infinity;
+        await startBackups(await this.clusterAccess.listAll(), signal);
+      }),
+    );
+    const changes = startClusterEventLoop(
+      this.eventHub,
+      { name: 'changed schedules', log, types: ['cluster.registered', 'cluster.changed'] },
+      (name, signal) =>
+        runSerially(async () => {
+          const cluster = await this.clusterAccess.find(name);
+          if (cluster !== undefined) await startBackups([cluster], signal);
+        }),
+    );
+    return [changes, { stop: () => loop.stop().then(() => clearTimeout(wakeTimer)) }];
   }
 
   #createStoreReader(signal: AbortSignal): SchedulerContext['askStore'] {

@@ -44,7 +44,7 @@ const RESULTS_MS = 3_600_000;
 /** The limit for the evidence of one reading, so that a forged record cannot exhaust the API's memory. A normal one has a few kilobytes. */
 const MAX_READING_BYTES = 1024 * 1024;
 const NO_CONTENTS: StoreContents = new Map();
-const IF_OUTDATED: MaxAges = { checkMs: Infinity, readMs: Infinity };
+export const IF_OUTDATED: MaxAges = { checkMs: Infinity, readMs: Infinity };
 export const AT_ONCE: MaxAges = { checkMs: 0, readMs: Infinity };
 
 /** Keeps the last reading of each cluster's stored state. It stays readable while a store or Redis is unavailable. */
@@ -135,12 +135,12 @@ export class ReadingsService {
   }
 
   async #updateEntry(place: ClusterPlace, entry: Entry, maxAges: MaxAges): Promise<void> {
-    if (this.#isRecentEnough(place, maxAges)) return;
+    if (this.isRecentEnough(place, maxAges)) return;
     const { config, fastRedis, stores } = this.#boot;
     const opened = await stores.open(place.store, 'read');
     const cluster = clusterByName(opened.store, opened.ring, place.name);
     await this.#adoptSharedReading(place, cluster);
-    if (this.#isRecentEnough(place, maxAges)) return;
+    if (this.isRecentEnough(place, maxAges)) return;
     const shared = new SharedReading(fastRedis, place.store, cluster);
     const { checkMs, readMs } = maxAges;
     const { reading } = entry;
@@ -186,7 +186,7 @@ export class ReadingsService {
     await this.#tryRedis(() => shared.save(place.name, detached));
   }
 
-  #isRecentEnough(place: ClusterPlace, { checkMs, snapshots }: MaxAges): boolean {
+  isRecentEnough(place: ClusterPlace, { checkMs, snapshots }: MaxAges): boolean {
     const { reading, error } = this.get(place);
     if (reading === undefined || error !== undefined || this.isOutdated(place)) return false;
     return (

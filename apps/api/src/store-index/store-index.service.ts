@@ -13,13 +13,12 @@ import { isStorageError } from '@etcd-kloset/storage';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { type StoreMeasures } from './measure-store.ts';
-import { AT_ONCE, type ClusterPlace, ReadingsService } from './readings.service.ts';
+import { AT_ONCE, type ClusterPlace, IF_OUTDATED, ReadingsService } from './readings.service.ts';
 import { type StoreState } from './store-state.ts';
 
 const CLUSTERS_AT_ONCE = 4;
 const REQUESTS_AT_ONCE = 16;
 const SEEK_AGAIN_MS = 5000;
-const IF_UNREAD = { checkMs: Infinity, readMs: Infinity };
 
 /**
  * Knows whether each store answers, and which clusters it has. Their snapshots come from their readings. It stays
@@ -145,7 +144,10 @@ export class StoreIndexService {
     const before = this.get(name)!;
     try {
       const { store, ring } = await this.#boot.stores.open(name, 'read');
-      await mapConcurrently(await listAccessibleClusterIds(store, ring), REQUESTS_AT_ONCE, (folder) => {
+      const newFolders = (await listAccessibleClusterIds(store, ring)).filter(
+        (folder) => !this.#names.get(name)!.has(folder),
+      );
+      await mapConcurrently(newFolders, REQUESTS_AT_ONCE, (folder) => {
         signal.throwIfAborted();
         return this.#learnName(name, clusterById(store, ring, folder));
       });
@@ -168,7 +170,7 @@ export class StoreIndexService {
       );
       await mapConcurrently(unread, CLUSTERS_AT_ONCE, async (place) => {
         signal.throwIfAborted();
-        await this.#readings.update(place, before.error === undefined ? IF_UNREAD : undefined);
+        await this.#readings.update(place, before.error === undefined ? IF_OUTDATED : undefined);
         const { cause } = this.#readings.get(place);
         if (isStorageError(cause) && cause.retryable) throw cause;
       });

@@ -107,13 +107,13 @@ export class StoresService {
   }
 
   #describeOutgoingReplication(store: string): StoreView['copies'] {
-    return [...this.copies.comparisons.values()]
+    return this.copies.summaries
       .filter(({ from }) => from === store)
-      .map(({ to, states: countsByCopyState, oldest: oldestUncopiedSnapshot, late: lateCopies }) => ({
+      .map(({ to, states: countsByCopyState, oldestMissing, isLagging }) => ({
         store: to,
         ...countsByCopyState,
-        lagging: lateCopies.length > 0,
-        oldestMissing: oldestUncopiedSnapshot?.time.toISOString(),
+        lagging: isLagging,
+        oldestMissing: oldestMissing?.toISOString(),
       }));
   }
 }
