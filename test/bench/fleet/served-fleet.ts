@@ -13,7 +13,7 @@ type EtcdClient = Awaited<ReturnType<EtcdCluster['createClient']>>;
 
 export const WORKERS = ['snapshot-worker', 'chunk-worker', 'storage-writer'] as const;
 /** A daily schedule that does not become due during a run. */
-const RARELY = { cron: `0 ${(new Date().getUTCHours() + 12) % 24} * * *` };
+export const RARELY = { cron: `0 ${(new Date().getUTCHours() + 12) % 24} * * *` };
 /** The API's problem monitor has run twice after this time. */
 const SETTLE_MS = 21_000;
 
