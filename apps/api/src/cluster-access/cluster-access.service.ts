@@ -59,8 +59,7 @@ export class ClusterAccessService {
   }
 
   /** The store that a cluster was last known to be backed up to. */
-  readonly findOwnStore = (cluster: string): string | undefined =>
-    this.getLastKnown(cluster)?.store;
+  readonly findOwnStore = (cluster: string): string | undefined => this.getLastKnown(cluster)?.store;
 
   /** The retired clusters as of the last call of `listAll`, sorted by name. */
   listRetired(): readonly RegisteredCluster[] {

@@ -116,10 +116,8 @@ export class ProblemMonitor {
       source.deriveProblemList(redisEvidence, this.state.current?.list),
       signal,
     );
-    const findAccess = await prepareCommandAccess(
-      this.#boot,
-      situation.problemList.problems,
-      (name) => source.findStore?.(name),
+    const findAccess = await prepareCommandAccess(this.#boot, situation.problemList.problems, (name) =>
+      source.findStore?.(name),
     );
     const notificationRound: Round = {
       ...situation,
