@@ -198,7 +198,7 @@ async function restart(): Promise<void> {
       30,
     );
     // The notifier reads all policies a minute after its start.
-    await sleep(startMs + 70_000 - performance.now());
+    await sleep(Math.max(0, startMs + 70_000 - performance.now()));
     await waitUntilQuiet();
     watching.abort();
     await Promise.all([listing, scrapes]);

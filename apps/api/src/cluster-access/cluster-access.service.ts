@@ -14,6 +14,9 @@ import { noteUsedBackup } from '../request-access.ts';
 
 type Inventory = Pick<InventoryService, 'isRetired' | 'listDiscovered'>;
 
+/** The first list verifies every signature, which takes seconds in a large fleet and must not be blamed on Redis. */
+const FIRST_LIST_TIMEOUT_MS = 20_000;
+
 /** Limits how many label sets of removed clusters are kept. */
 const MAX_FORMER_LABEL_SETS = 10_000;
 
@@ -44,9 +47,12 @@ export class ClusterAccessService {
 
   /** All clusters that are not retired, with or without a definition, sorted by name. */
   async listAll(): Promise<readonly RegisteredCluster[]> {
+    const timeoutMs = this.#hasLoadedClusters ? undefined : FIRST_LIST_TIMEOUT_MS;
     try {
       this.#definedClusters = indexByName(
-        await this.#redisMonitor.runIfAvailable(() => withRedisTimeout(this.#boot.registry.list())),
+        await this.#redisMonitor.runIfAvailable(() =>
+          withRedisTimeout(this.#boot.registry.list(), timeoutMs),
+        ),
       );
     } catch (error) {
       if (toRedisError(error) === undefined || !this.#hasLoadedClusters) throw error;

@@ -79,6 +79,9 @@ const TIMEOUT_MS = 6000;
  * Puts a timeout on work whose connection would otherwise wait for Redis indefinitely. @throws JobsError
  * `redis.unreachable`
  */
-export async function withRedisTimeout<Result>(work: Promise<Result>): Promise<Result> {
-  return withTimeout(work, TIMEOUT_MS, redisUnavailableError);
+export async function withRedisTimeout<Result>(
+  work: Promise<Result>,
+  timeoutMs = TIMEOUT_MS,
+): Promise<Result> {
+  return withTimeout(work, timeoutMs, redisUnavailableError);
 }
