@@ -59,7 +59,9 @@ await describeWith(requireRedis(), 'retiring a cluster in a store with keepRetir
     await main.asOwner('ci-1', async (cluster) => {
       await recordConfiguredPolicy(api.boot, 'main', cluster, undefined);
       const { clusters } = await readStoreStatus(cluster.store, cluster.ring, { now: new Date() });
-      expect(clusters[0]!.health.summary).toBe(status.health.summary);
+      expect(clusters).toMatchObject([
+        { backupsExpireAt: header, health: { summary: status.health.summary } },
+      ]);
     });
     const { store, ring } = await api.boot.stores.open('offsite', 'read');
     await until(

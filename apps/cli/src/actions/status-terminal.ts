@@ -26,6 +26,9 @@ export function formatClustersForTerminal(clusters: readonly ClusterState[], now
     ...(clusters.some(({ protectedUntil }) => protectedUntil !== undefined) && {
       'LOCKED UNTIL': ({ protectedUntil }) => protectedUntil?.slice(0, 10) ?? 'unknown',
     }),
+    ...(clusters.some(({ backupsExpireAt }) => backupsExpireAt !== undefined) && {
+      EXPIRES: ({ backupsExpireAt }) => backupsExpireAt?.slice(0, 10),
+    }),
   };
   return formatTable(
     Object.keys(columns).map((title) => ({ title, right: title === 'AGE' })),

@@ -269,6 +269,7 @@ function toClusterDocument(
     changeLog,
     verifiedUpTo,
     protectedUntil,
+    backupsExpireAt,
     bytes,
   }: ClusterState,
   now: Date,
@@ -313,6 +314,7 @@ function toClusterDocument(
           },
     verifiedUpTo: verifiedUpTo ?? null,
     protectedUntil: protectedUntil ?? null,
+    backupsExpireAt: backupsExpireAt ?? null,
     bytes,
   };
 }
@@ -327,6 +329,7 @@ function formatChangeLogStatus({ changeLog, verifiedUpTo }: ClusterState, now: D
 function formatClusters(clusters: readonly ClusterState[], now: Date): string {
   const hasLocks = clusters.some(({ protectedUntil }) => protectedUntil !== undefined);
   const hasChangeLog = clusters.some(({ changeLog }) => changeLog !== undefined);
+  const hasExpiry = clusters.some(({ backupsExpireAt }) => backupsExpireAt !== undefined);
   return formatTable(
     [
       { title: 'CLUSTER' },
@@ -340,6 +343,7 @@ function formatClusters(clusters: readonly ClusterState[], now: Date): string {
       { title: 'LAST DRILL' },
       ...(hasLocks ? [{ title: 'PROTECTED UNTIL' }] : []),
       ...(hasChangeLog ? [{ title: 'CHANGE LOG' }] : []),
+      ...(hasExpiry ? [{ title: 'EXPIRES' }] : []),
     ],
     clusters.map((each) => {
       const { cluster, health, state, ageMs, newest: newestSnapshot, restorable, lastDrill } = each;
@@ -359,6 +363,7 @@ function formatClusters(clusters: readonly ClusterState[], now: Date): string {
           : `${lastDrill.passed ? 'passed' : 'failed'} ${formatTime(lastDrill.time)}`,
         ...(hasLocks ? [each.protectedUntil ? formatTime(each.protectedUntil) : 'unknown'] : []),
         ...(hasChangeLog ? [formatChangeLogStatus(each, now)] : []),
+        ...(hasExpiry ? [each.backupsExpireAt ? formatTime(each.backupsExpireAt) : '-'] : []),
       ];
     }),
   );

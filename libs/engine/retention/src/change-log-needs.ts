@@ -22,11 +22,12 @@ interface RecoveryWindow {
  * the minutes that the detection reads before it. A window of zero asks to delete the whole change log.
  */
 export function findWindowStart({ massDeletionTimes }: History, policy: RetentionPolicy, now: Date): number {
-  if (policy.recoveryWindowMs === 0) return Infinity;
+  const { recoveryWindowMs } = policy;
+  if (recoveryWindowMs === 0) return Infinity;
   const deletionsMs = listHeldDeletions(massDeletionTimes, policy, now).map(
     (time) => +time - MASS_DELETION_LOOKBACK_MS,
   );
-  return Math.min(+now - policy.recoveryWindowMs, ...deletionsMs);
+  return Math.min(+now - recoveryWindowMs, ...deletionsMs);
 }
 
 /** Returns the times of the mass deletions whose hold has not ended. */

@@ -50,6 +50,7 @@ export interface ClusterState extends StoredEvidence {
   readonly drillState: DrillState;
   /** Set if continuous backup is expected. */
   readonly follower: ClusterEvidence['follower'];
+  readonly backupsExpireAt: ClusterEvidence['backupsExpireAt'];
   readonly health: Health;
 }
 
@@ -161,6 +162,7 @@ export async function assessStore(
         state: getRpoState(problemList, evidence.name),
         drillState: getDrillState(problemList, evidence),
         follower: evidence.follower,
+        backupsExpireAt: evidence.backupsExpireAt,
         health: assessHealth(problemList, evidence),
       };
     }),

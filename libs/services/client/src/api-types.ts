@@ -7362,6 +7362,8 @@ export interface components {
         keys: number;
         /** @description The key prefixes of the API servers, such as `/registry`. Missing in older snapshots. */
         prefixes?: string[];
+        /** @description The version of the API servers, if their mirror pods show it. */
+        version?: string;
       };
       /**
        * @example {

@@ -145,6 +145,10 @@ export const snapshotDetailSchema = z
     kubernetes: z
       .object({
         keys: count,
+        version: z
+          .string()
+          .optional()
+          .meta({ description: 'The version of the API servers, if their mirror pods show it.' }),
         prefixes: z.array(z.string()).optional().meta({
           description:
             'The key prefixes of the API servers, such as `/registry`. Missing in older snapshots.',
