@@ -102,7 +102,10 @@ const layers = [
   { sourceTag: 'layer:hosts', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
   { sourceTag: 'layer:http', onlyDependOnLibsWithTags: ['layer:base', 'layer:testing'] },
   { sourceTag: 'layer:storage', onlyDependOnLibsWithTags: ['layer:base', 'layer:http', 'layer:testing'] },
-  { sourceTag: 'layer:etcd', onlyDependOnLibsWithTags: ['layer:base', 'layer:http', 'layer:testing'] },
+  {
+    sourceTag: 'layer:etcd',
+    onlyDependOnLibsWithTags: ['layer:base', 'layer:http', 'layer:mvcc', 'layer:testing'],
+  },
   {
     sourceTag: 'layer:kloset',
     onlyDependOnLibsWithTags: ['layer:base', 'layer:mvcc', 'layer:storage', 'layer:testing'],

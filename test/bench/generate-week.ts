@@ -30,6 +30,7 @@ import {
   type SnapshotSummary,
   tableName,
 } from '@etcd-kloset/kloset';
+import { RevisionRowsBuilder, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
 import { type Storage } from '@etcd-kloset/storage';
 
 export const HOUR_MS = 3_600_000;
@@ -149,9 +150,10 @@ function addRevision(
   shift: number,
   atMs: number,
 ): void {
-  const moved = BigInt(revision + shift);
-  for (const { key } of rows) key.writeBigUInt64BE(moved);
-  segment.addRevision({ revision: moved, rows, gap: undefined }, { atMs, isLate: false });
+  const moved = revision + shift;
+  const movedRows = new RevisionRowsBuilder();
+  for (const { key, value } of rows) movedRows.add(value, key.length === TOMBSTONE_KEY_SIZE);
+  segment.addRevision({ revision: BigInt(moved), rows: movedRows.build(moved) }, { atMs, isLate: false });
   for (const { compacted, hashes = [], leases = {} } of segments) {
     if (compacted !== undefined) segment.compacted = [compacted[0] + shift, compacted[1] + shift];
     for (const each of hashes)

@@ -2,6 +2,7 @@
 import { cp, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { connectEtcd, type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
+import { TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
 import { describeWith, EtcdCluster, requireEtcd, run } from '@etcd-kloset/testing';
 import { type RawRow, readKeyBucket } from './model/encoding.ts';
 import { EtcdModel, LEASE_TTL, type Operation } from './model/etcd-model.ts';
@@ -111,9 +112,11 @@ async function readHash(client: EtcdClient, revision: number): Promise<ReturnTyp
 async function readWatch(client: EtcdClient, from: number, to: number): Promise<string[]> {
   const changes: string[] = [];
   if (from > to) return changes;
-  for await (const { revision, events } of client.watch({ from: BigInt(from) })) {
-    for (const { isDelete, keyValue } of events)
-      changes.push(`${revision} ${isDelete ? 'deletion' : Buffer.from(keyValue).toString('hex')}`);
+  for await (const { revision, rows } of client.watch({ from: BigInt(from) })) {
+    for (const { key, value } of rows)
+      changes.push(
+        `${revision} ${key.length === TOMBSTONE_KEY_SIZE ? 'deletion' : Buffer.from(value).toString('hex')}`,
+      );
     if (revision === BigInt(to)) break;
   }
   return changes;

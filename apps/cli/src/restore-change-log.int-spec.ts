@@ -59,13 +59,10 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
       );
       const rows: Buffer[] = [];
       const to = written.at(-1)!.revision;
-      for await (const { revision, events } of client.watch({ from: BigInt(first.revision + 1) })) {
-        const key = Buffer.alloc(17);
-        key.writeBigUInt64BE(revision);
-        key.write('_', 8);
-        const keyAlone = Buffer.concat([Buffer.from([10, GONE.length]), Buffer.from(GONE)]);
-        for (const { keyValue, isDelete } of events)
-          rows.push(Buffer.concat(isDelete ? [key, Buffer.from('t'), keyAlone] : [key, keyValue]));
+      for await (const { revision, rows: watchedRows } of client.watch({
+        from: BigInt(first.revision + 1),
+      })) {
+        for (const { key, value } of watchedRows) rows.push(Buffer.concat([key, value]));
         if (Number(revision) >= to) break;
       }
       await putSegment(

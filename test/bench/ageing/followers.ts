@@ -3,7 +3,7 @@
  * the store: its writer, and its checks of the clock and the key.
  */
 import { randomBytes } from 'node:crypto';
-import { convertWatchEventsToRows, PendingSegment } from '@etcd-kloset/change-log';
+import { detectWatchGaps, PendingSegment } from '@etcd-kloset/change-log';
 import { type EtcdClient as WatchClient } from '@etcd-kloset/etcd';
 import {
   findEndCheckpoint,
@@ -28,14 +28,14 @@ export class Followers {
   open: PendingSegment;
   readonly #installation: Installation;
   readonly #etcd: EtcdClient;
-  readonly #watch: ReturnType<typeof convertWatchEventsToRows>;
+  readonly #watch: ReturnType<typeof detectWatchGaps>;
   readonly #writer = new SegmentWriter({ rollsUp: false, warn: console.warn });
 
   constructor(installation: Installation, etcd: EtcdClient, watchClient: WatchClient, base: SnapshotSummary) {
     this.#installation = installation;
     this.#etcd = etcd;
     const from = BigInt(base.revision + 1);
-    this.#watch = convertWatchEventsToRows(watchClient.watch({ from }), from);
+    this.#watch = detectWatchGaps(watchClient.watch({ from }), from);
     this.open = new PendingSegment(
       { etcdCluster: base.etcd.clusterId!, revision: base.revision },
       Promise.resolve(base.etcd.timeline),

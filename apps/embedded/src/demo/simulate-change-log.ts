@@ -1,4 +1,4 @@
-import { PendingSegment, convertWatchEventsToRows } from '@etcd-kloset/change-log';
+import { PendingSegment, detectWatchGaps } from '@etcd-kloset/change-log';
 import { connectEtcd } from '@etcd-kloset/etcd';
 import { type Cluster, findEndCheckpoint, putSegment, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { MINUTE_MS } from '@etcd-kloset/timing';
@@ -50,7 +50,7 @@ export async function simulateChangeLog({
       findEndCheckpoint(baseSnapshot),
     );
     const startRevision = BigInt(baseSnapshot.revision + 1);
-    for await (const watchedRevision of convertWatchEventsToRows(
+    for await (const watchedRevision of detectWatchGaps(
       client.watch({ from: startRevision }),
       startRevision,
     )) {

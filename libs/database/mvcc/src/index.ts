@@ -23,6 +23,7 @@ export {
   TOMBSTONE_KEY_SIZE,
   writeRevisionKey,
 } from './revision.ts';
+export { type RevisionRow, type RevisionRows, RevisionRowsBuilder } from './revision-rows.ts';
 export { type KeyDifferences, LiveKeys } from './live-keys.ts';
 export {
   openAnonymousTempFile,

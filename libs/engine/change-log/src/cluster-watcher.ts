@@ -10,7 +10,7 @@ import { HashRecorder } from './hash-recorder.ts';
 import { LeaseRequests } from './lease-ttls.ts';
 import { startLiveKeyCounter } from './live-key-counter.ts';
 import { ContactMonitor } from './watch-delay-detector.ts';
-import { convertWatchEventsToRows } from './watch-events-to-rows.ts';
+import { detectWatchGaps } from './watch-gaps.ts';
 
 /** A small HTTP/2 window, so that etcd holds back its responses while the store is unavailable. */
 const WINDOW_BYTES = 128 * 1024;
@@ -141,7 +141,7 @@ export class ClusterWatcher {
 
     const watchStream = client.watch({
       from: startRevision,
-      before: receivedRevisions.lastRows?.map(({ value }) => value),
+      before: receivedRevisions.lastRows,
       signal,
       onClusterRevision: (revision, time) => {
         contactMonitor.recordEtcdResponse();
@@ -163,7 +163,7 @@ export class ClusterWatcher {
     });
     const leaseTtlRequester = new LeaseRequests(client);
     const leaseEndDetector = new EndedLeases(client);
-    for await (const revisionWithRows of convertWatchEventsToRows(watchStream, startRevision)) {
+    for await (const revisionWithRows of detectWatchGaps(watchStream, startRevision)) {
       const { rows, gap } = revisionWithRows;
       if (gap !== undefined) return this.#endChainAtGap(chain, Number(gap.after), Number(gap.before));
       if (rows.length === 0) continue;

@@ -1,7 +1,6 @@
-import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
-import { findUserKey, KeyMap, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
+import { type EtcdClient, EtcdError, type WatchedRevision } from '@etcd-kloset/etcd';
+import { findUserKey, KeyMap, type RevisionRow } from '@etcd-kloset/mvcc';
 import { createLimiter } from '@etcd-kloset/timing';
-import { type WatchedRow, type WatchedRows } from './watch-events-to-rows.ts';
 import { getResourceKind } from './write-activity-counter.ts';
 
 /**
@@ -37,14 +36,15 @@ export class EndedLeases {
    * Whether a revision only deleted keys of one lease. Kubernetes attaches leases only to kinds whose deletion is
    * routine anyway, so etcd is not asked about Kubernetes keys.
    */
-  detectLeaseEndDeletion({ revision, rows }: WatchedRows): Promise<DeletedLeases> | undefined {
-    if (this.#pendingLookupCount >= MAX_WAITING || rows.some(({ key }) => key.length !== TOMBSTONE_KEY_SIZE))
-      return undefined;
-    const firstAndLastKeys = [...new Set([rows[0]!, rows.at(-1)!])].map(copyUserKey);
+  detectLeaseEndDeletion({ revision, rows }: WatchedRevision): Promise<DeletedLeases> | undefined {
+    if (this.#pendingLookupCount >= MAX_WAITING || rows.tombstones.includes(0)) return undefined;
+    const firstAndLastKeys = (rows.length === 1 ? [rows.first] : [rows.first, rows.last]).map(copyUserKey);
     if (firstAndLastKeys.some((key) => key.length === 0 || getResourceKind(key) !== '')) return undefined;
     const failureCountAtEnqueue = this.#failedLookupCount;
     const allKeys =
-      rows.length > 1 && this.#pendingKeyCount + rows.length <= MAX_WAITING_KEYS ? rows.map(copyUserKey) : [];
+      rows.length > 1 && this.#pendingKeyCount + rows.length <= MAX_WAITING_KEYS
+        ? Array.from(rows, copyUserKey)
+        : [];
     this.#pendingLookupCount++;
     this.#pendingKeyCount += allKeys.length;
     return this.#limitConcurrency(async () =>
@@ -85,7 +85,7 @@ export class EndedLeases {
   }
 }
 
-function copyUserKey({ value }: WatchedRow): Uint8Array {
+function copyUserKey({ value }: RevisionRow): Uint8Array {
   const keyBounds = { keyStart: 0, keyEnd: 0 };
   findUserKey(value, 0, value.length, keyBounds);
   return Uint8Array.from(value.subarray(keyBounds.keyStart, keyBounds.keyEnd));

@@ -26,5 +26,5 @@ export { replayChangeLog } from './replay.ts';
 export { withSegmentChunks } from './serve-chunks-from-segments.ts';
 export { type StoredUntil } from './stored-until-tracker.ts';
 export { verifyChangeLog, verifyReplayAgainstRecordedHashes } from './verify.ts';
-export { convertWatchEventsToRows } from './watch-events-to-rows.ts';
+export { detectWatchGaps } from './watch-gaps.ts';
 export { PendingSegment } from './pending-segment.ts';

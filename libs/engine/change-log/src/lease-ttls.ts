@@ -1,7 +1,6 @@
 import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { type SegmentOutline } from '@etcd-kloset/kloset';
-import { createEmptyFields, parseCanonicalKeyValue } from '@etcd-kloset/mvcc';
-import { type WatchedRow } from './watch-events-to-rows.ts';
+import { createEmptyFields, parseCanonicalKeyValue, type RevisionRows } from '@etcd-kloset/mvcc';
 
 /** The follower remembers this many leases. If it forgets one, it asks etcd for the TTL again. */
 const MAX_REMEMBERED = 10_000;
@@ -23,7 +22,7 @@ export class LeaseRequests {
   }
 
   /** Starts a request for each lease that these rows use for the first time. */
-  requestTtlsOfNewLeases(rows: readonly WatchedRow[]): readonly LeaseAnswer[] {
+  requestTtlsOfNewLeases(rows: RevisionRows): readonly LeaseAnswer[] {
     const ttlPromises: LeaseAnswer[] = [];
     for (const { value } of rows) {
       const leaseId = parseCanonicalKeyValue(value, 0, value.length, this.#fields) ? this.#fields.lease : 0n;

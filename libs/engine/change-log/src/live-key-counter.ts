@@ -1,12 +1,12 @@
-import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
+import { type EtcdClient, EtcdError, type WatchedRevision } from '@etcd-kloset/etcd';
 import {
   createEmptyFields,
   findUserKey,
   parseCanonicalKeyValue,
+  type RevisionRow,
   TOMBSTONE_KEY_SIZE,
 } from '@etcd-kloset/mvcc';
 import { startsWith } from '@etcd-kloset/snapshot-io';
-import { type WatchedRows } from './watch-events-to-rows.ts';
 
 /** A number is absent if it is unknown. */
 interface LiveCounts {
@@ -15,7 +15,7 @@ interface LiveCounts {
 }
 
 /** Takes the revisions of a watch in order, and returns the counts after each. */
-type LiveKeyCounter = (revision: WatchedRows) => LiveCounts;
+type LiveKeyCounter = (revision: WatchedRevision) => LiveCounts;
 
 /** Where Kubernetes and OpenShift keep their Nodes. */
 const NODE_FOLDERS = ['/registry/minions/', '/kubernetes.io/minions/'];
@@ -60,7 +60,7 @@ function countFrom(
   const keyBounds = { keyStart: 0, keyEnd: 0 };
   let [keyCount, nodeCount] = [initialKeyCount, initialNodeCount];
   /** A row with unknown fields, from a newer etcd, may be a creation or an update. */
-  const getCountChange = ({ key, value }: WatchedRows['rows'][number]): number => {
+  const getCountChange = ({ key, value }: RevisionRow): number => {
     if (key.length === TOMBSTONE_KEY_SIZE) return -1;
     return parseCanonicalKeyValue(value, 0, value.length, fields) ? Number(fields.version === 1) : NaN;
   };

@@ -1,3 +1,4 @@
+import { type WatchedRevision } from '@etcd-kloset/etcd';
 import {
   type Checkpoint,
   createCheckpoint,
@@ -9,9 +10,9 @@ import {
   type WriteTime,
 } from '@etcd-kloset/kloset';
 import {
-  crc32c,
   findUserKey,
   REVISION_KEY_SIZE,
+  type RevisionRows,
   TOMBSTONE_KEY_SIZE,
   createEmptyFields,
   parseCanonicalKeyValue,
@@ -20,7 +21,6 @@ import { inferApiServerPrefix, KNOWN_PREFIXES } from '@etcd-kloset/snapshot-io';
 import { ActivityCounter } from './write-activity-counter.ts';
 import { type DeletedLeases } from './ended-leases.ts';
 import { type LeaseAnswer } from './lease-ttls.ts';
-import { type WatchedRows } from './watch-events-to-rows.ts';
 
 /** The memory that a buffered revision needs in addition to its rows. */
 const REVISION_OVERHEAD_BYTES = 500;
@@ -55,9 +55,7 @@ export interface Arrival {
 
 interface BufferedRevision extends Arrival {
   readonly revision: number;
-  readonly bytes: Buffer;
-  readonly lengths: readonly number[];
-  readonly tombstones: readonly number[];
+  readonly rows: RevisionRows;
   readonly deletedLeases: Promise<DeletedLeases> | undefined;
 }
 
@@ -94,11 +92,10 @@ export class PendingSegment {
   }
 
   addRevision(
-    { revision, rows }: WatchedRows,
+    { revision, rows }: WatchedRevision,
     { atMs, isLate, clockErrorMs, notBeforeMs, liveKeys, liveNodes }: Arrival,
     deletedLeases?: Promise<DeletedLeases>,
   ): void {
-    const bytes = concatUnpooled(rows.flatMap(({ key, value }) => [key, value]));
     // The fields are listed, because V8 is slow to spread an object into a larger one.
     this.revisions.push({
       // The last revision tells whether the segment holds any late one.
@@ -111,19 +108,19 @@ export class PendingSegment {
       // bound for the write.
       atMs: Math.max(atMs, this.revisions.at(-1)?.atMs ?? 0),
       revision: Number(revision),
-      bytes,
-      lengths: rows.map(({ key, value }) => key.length + value.length),
-      tombstones: rows.map(({ key }) => (key.length === TOMBSTONE_KEY_SIZE ? 1 : 0)),
+      rows,
       deletedLeases,
     });
-    this.bytes += bytes.length + REVISION_OVERHEAD_BYTES;
+    this.bytes += rows.bytes.length + REVISION_OVERHEAD_BYTES;
   }
 
   /** Returns the empty segment that continues this one. */
   createNextSegment(): PendingSegment {
     const lastBufferedRevision = this.revisions.at(-1);
     const previousCheckpoint =
-      lastBufferedRevision === undefined ? this.before : toCheckpoint(lastBufferedRevision);
+      lastBufferedRevision === undefined
+        ? this.before
+        : createCheckpoint(lastBufferedRevision.rows.computeChecksums());
     return new PendingSegment(this.endPosition, this.timeline, previousCheckpoint, this.chain);
   }
 
@@ -137,14 +134,16 @@ export class PendingSegment {
   }
 
   get rows(): Parameters<typeof putSegment>[2] {
-    return {
-      bytes:
-        this.revisions.length === 1
-          ? this.revisions[0]!.bytes
-          : concatUnpooled(this.revisions.map(({ bytes }) => bytes)),
-      lengths: Uint32Array.from(this.revisions.flatMap(({ lengths: rowLengths }) => rowLengths)),
-      tombstones: Uint8Array.from(this.revisions.flatMap(({ tombstones: tombstoneFlags }) => tombstoneFlags)),
-    };
+    const count = this.revisions.reduce((sum, { rows }) => sum + rows.length, 0);
+    const [lengths, tombstones] = [new Uint32Array(count), new Uint8Array(count)];
+    let rowIndex = 0;
+    for (const { rows } of this.revisions) {
+      lengths.set(rows.lengths, rowIndex);
+      tombstones.set(rows.tombstones, rowIndex);
+      rowIndex += rows.length;
+    }
+    const parts = this.revisions.map(({ rows }) => rows.bytes);
+    return { bytes: parts.length === 1 ? parts[0]! : concatUnpooled(parts), lengths, tombstones };
   }
 
   /**
@@ -200,9 +199,7 @@ export class PendingSegment {
       atMs,
       liveKeys,
       liveNodes,
-      bytes,
-      lengths: rowLengths,
-      tombstones: tombstoneFlags,
+      rows: { bytes, lengths: rowLengths, tombstones: tombstoneFlags },
     } of this.revisions) {
       let rowStart = 0;
       for (const [rowIndex, length] of rowLengths.entries()) {
@@ -265,9 +262,4 @@ function concatUnpooled(parts: readonly Uint8Array[]): Buffer {
     offset += part.length;
   }
   return result;
-}
-
-function toCheckpoint({ bytes, lengths: rowLengths }: BufferedRevision): Checkpoint {
-  let rowEnd = 0;
-  return createCheckpoint(rowLengths.map((length) => crc32c(bytes.subarray(rowEnd, (rowEnd += length)))));
 }

@@ -1,7 +1,7 @@
-import { type SegmentDescription } from '@etcd-kloset/kloset';
-import { crc32c } from '@etcd-kloset/mvcc';
+import { type WatchedRevision } from '@etcd-kloset/etcd';
+import { decodeKeyGroups, type SegmentDescription } from '@etcd-kloset/kloset';
+import { crc32c, RevisionRowsBuilder, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
 import { encodeRow } from '@etcd-kloset/snapshot-io/testing';
-import { type WatchedRows } from './watch-events-to-rows.ts';
 import { SharedMemoryBudget } from './memory-budget.ts';
 import { type Arrival, type PendingSegment } from './pending-segment.ts';
 import { PendingSegments } from './pending-segments.ts';
@@ -9,9 +9,13 @@ import { PendingSegments } from './pending-segments.ts';
 const never = new AbortController().signal;
 const from = { etcdCluster: 'c', revision: 10 };
 
-function revision(main: number, value = 'value'): WatchedRows {
-  const [key, row] = encodeRow({ main, key: 'a', value });
-  return { revision: BigInt(main), rows: [{ key, value: row }], gap: undefined };
+function toRevision(main: number, rowKey: Uint8Array, value: Uint8Array): WatchedRevision {
+  const rows = new RevisionRowsBuilder().add(value, rowKey.length === TOMBSTONE_KEY_SIZE).build(main);
+  return { revision: BigInt(main), rows };
+}
+
+function revision(main: number, value = 'value'): WatchedRevision {
+  return toRevision(main, ...encodeRow({ main, key: 'a', value }));
 }
 
 const at = (second: number, isLate = false): Arrival => ({ atMs: second * 1000 + 500, isLate });
@@ -100,12 +104,34 @@ describe('pending segments', () => {
     });
   });
 
+  it('count every key of a revision whose groups are reduced on the way', async () => {
+    const keys = Array.from({ length: 2500 }, (_, index) => `/app/users/${index}/profile`);
+    const rows = new RevisionRowsBuilder();
+    for (const key of keys) rows.add(encodeRow({ main: 11, key, value: undefined })[1], true);
+    pending.addRevision({ revision: 11n, rows: rows.build(11) }, at(100));
+    pending.closeOpenSegment();
+    const { activity } = await take()!.buildHeader();
+    const lowestChecksums = keys
+      .map((key) => crc32c(Buffer.from(key)) | 0)
+      .sort((a, b) => a - b)
+      .slice(0, 32);
+    expect(activity!.flatMap(decodeKeyGroups)).toMatchObject([
+      {
+        name: '/app/users/',
+        changes: [[11, -2500]],
+        deleted: lowestChecksums.map((checksum) => [11, checksum]),
+      },
+    ]);
+  });
+
   it('keep no more memory alive than their rows need', () => {
     pending.addRevision(revision(11), at(100));
     pending.addRevision(revision(12), at(101));
     pending.closeOpenSegment();
     const { revisions, rows } = take()!;
-    const excessBytes = [...revisions, rows].map(({ bytes }) => bytes.buffer.byteLength - bytes.length);
+    const excessBytes = [...revisions.map((each) => each.rows), rows].map(
+      ({ bytes }) => bytes.buffer.byteLength - bytes.length,
+    );
     expect(excessBytes).toEqual([0, 0, 0]);
   });
 
@@ -118,10 +144,7 @@ describe('pending segments', () => {
     ];
     for (const [index, key] of keys.entries()) {
       const [rowKey, value] = encodeRow({ main: 11 + index, key, value: index === 1 ? undefined : 'v' });
-      pending.addRevision(
-        { revision: BigInt(11 + index), rows: [{ key: rowKey, value }], gap: undefined },
-        at(61),
-      );
+      pending.addRevision(toRevision(11 + index, rowKey, value), at(61));
     }
     pending.closeOpenSegment();
     expect((await take()!.buildHeader()).activity).toEqual([
@@ -141,7 +164,7 @@ describe('pending segments', () => {
     const keys = [...deleted.map((key) => `/tenant-a/${key}`), '/tenant-b/secrets/shop/key', '/locks/1'];
     for (const [index, key] of keys.entries()) {
       const [rowKey, value] = encodeRow({ main: 11 + index, key, value: undefined });
-      const rows = { revision: BigInt(11 + index), rows: [{ key: rowKey, value }], gap: undefined };
+      const rows = toRevision(11 + index, rowKey, value);
       pending.addRevision(rows, at(61), [], Promise.resolve({ isLeaseEnd: key === '/locks/1' }));
     }
     pending.closeOpenSegment();

@@ -1,4 +1,5 @@
 import { EventEmitter, once } from 'node:events';
+import { type WatchedRevision } from '@etcd-kloset/etcd';
 import { type Checkpoint, type RecordedHash, type SegmentDescription } from '@etcd-kloset/kloset';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import { FollowerClock } from './follower-clock.ts';
@@ -13,7 +14,6 @@ import {
   PendingSegment,
   type Position,
 } from './pending-segment.ts';
-import { type WatchedRows } from './watch-events-to-rows.ts';
 
 /** A segment of this size is stored without waiting for the interval. */
 const FULL_SEGMENT_BYTES = 8 * 1024 * 1024;
@@ -159,15 +159,14 @@ export class PendingSegments {
   }
 
   addRevision(
-    revision: WatchedRows,
+    revision: WatchedRevision,
     arrival: Arrival,
     leases: readonly LeaseAnswer[] = [],
     deletedLeases?: Promise<DeletedLeases>,
   ): void {
     this.#separateLateRevisions(arrival.isLate);
     // A revision that fills a segment alone gets its own, which is then stored without another copy.
-    if (revision.rows.reduce((sum, { value }) => sum + value.length, 0) >= FULL_SEGMENT_BYTES)
-      this.closeOpenSegment();
+    if (revision.rows.bytes.length >= FULL_SEGMENT_BYTES) this.closeOpenSegment();
     const openSegment = this.#openSegment!;
     openSegment.addRevision(revision, arrival, deletedLeases);
     openSegment.leases.push(...leases);

@@ -1,10 +1,10 @@
 /* Reads the last revisions of a history from etcd again, to find out whether etcd still has that history. */
-import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
+import { type EtcdClient, EtcdError, type WatchedRevision } from '@etcd-kloset/etcd';
 import { type Checkpoint, compareCheckpoints, createCheckpoint } from '@etcd-kloset/kloset';
-import { crc32c } from '@etcd-kloset/mvcc';
+import { type RevisionRow, type RevisionRows } from '@etcd-kloset/mvcc';
 import { type ChangeLogGap } from './compare-segments.ts';
 import { type HistoryTail } from './history-end.ts';
-import { convertWatchEventsToRows, type WatchedRow, type WatchedRows } from './watch-events-to-rows.ts';
+import { detectWatchGaps } from './watch-gaps.ts';
 
 /** Several revisions are compared, because two histories can delete the same key at the same revision. */
 export const COMPARED_REVISIONS = 16;
@@ -14,19 +14,16 @@ export class RecentRevisions implements HistoryTail {
   revision: number;
   readonly checkpoints = new Map<number, Checkpoint>();
   /** All changes of the last revision. */
-  lastRows: readonly WatchedRow[] | undefined;
+  lastRows: RevisionRows | undefined;
 
   constructor(revision: number) {
     this.revision = revision;
   }
 
-  add({ revision, rows }: WatchedRows): void {
+  add({ revision, rows }: WatchedRevision): void {
     this.revision = Number(revision);
     this.lastRows = rows;
-    this.checkpoints.set(
-      this.revision,
-      createCheckpoint(rows.map(({ key, value }) => crc32c(value, crc32c(key)))),
-    );
+    this.checkpoints.set(this.revision, createCheckpoint(rows.computeChecksums()));
     this.checkpoints.delete(this.revision - COMPARED_REVISIONS);
   }
 }
@@ -48,7 +45,7 @@ export async function readRecentRevisions(
   const startRevision = BigInt((await client.findOldestReadableRevision(Math.max(1, after), to)) + 1);
   if (startRevision > to) return recentRevisions;
   try {
-    for await (const receivedRevision of convertWatchEventsToRows(
+    for await (const receivedRevision of detectWatchGaps(
       client.watch({ from: startRevision, signal }),
       startRevision,
     )) {
@@ -81,7 +78,7 @@ export async function compareHistoryTailWithEtcd(
   client: EtcdClient,
   tail: HistoryTail,
   signal: AbortSignal,
-  matchesHash?: (row: WatchedRow) => boolean,
+  matchesHash?: (row: RevisionRow) => boolean,
 ): Promise<RecentRevisions | HistoryBreak> {
   const { revision: tailEndRevision } = tail;
   const currentRevision = Number(await client.linearizableRevision());
@@ -96,7 +93,7 @@ export async function compareHistoryTailWithEtcd(
     tail.checkpoints,
     recentRevisions.checkpoints,
   );
-  const lastRowHashMatches = recentRevisions.lastRows && matchesHash?.(recentRevisions.lastRows[0]!);
+  const lastRowHashMatches = recentRevisions.lastRows && matchesHash?.(recentRevisions.lastRows.first);
   if (hasDiverged || lastRowHashMatches === false)
     return {
       after: tailEndRevision,

@@ -15,10 +15,10 @@ import {
   requireCurrentEpoch,
   readSnapshotWithRepairs,
 } from '@etcd-kloset/kloset';
+import { type RevisionRow } from '@etcd-kloset/mvcc';
 import { findLastNonImportedSnapshot } from './find-backup.ts';
 import { buildHistoryTail, type HistoryEnd, type HistoryTail, readHistoryEnd } from './history-end.ts';
 import { COMPARED_REVISIONS } from './recent-revisions.ts';
-import { type WatchedRow } from './watch-events-to-rows.ts';
 
 /** The last revision that can be restored, from which a follower continues. */
 export interface ResumePoint extends HistoryTail {
@@ -26,7 +26,7 @@ export interface ResumePoint extends HistoryTail {
   /** The id of the segment that ends at the resume point. */
   readonly previous: string | undefined;
   /** Tests a row against `lastRow`. */
-  readonly matchesHash: ((row: WatchedRow) => boolean) | undefined;
+  readonly matchesHash: ((row: RevisionRow) => boolean) | undefined;
   /** The end of the stored history, if it is later than the resume point. That happens after a segment was lost. */
   readonly beyond: HistoryEnd | undefined;
   /**

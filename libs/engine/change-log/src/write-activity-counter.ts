@@ -1,4 +1,5 @@
 import {
+  decodeKeyGroups,
   encodeKeyGroups,
   getKeyFolder,
   hasFolders,
@@ -25,6 +26,8 @@ const DEFINITIONS = 'apiextensions.k8s.io/customresourcedefinitions';
 /** Deleting an object of these kinds deletes many others. */
 const CASCADING_KINDS = new Set(['namespaces', DEFINITIONS]);
 const MAX_KEY_BYTES = 512;
+/** Within one revision, the groups are reduced to their stored size after this many keys, as a roll-up reduces them. */
+const KEYS_PER_REDUCTION = 1000;
 /** The field `status.phase` of a namespace that is being deleted, in protobuf and in JSON. */
 const TERMINATING = ['\n\vTerminating', '"phase":"Terminating"'];
 
@@ -94,6 +97,8 @@ function findEmptiedKind(deletedKind: string, { key, liveNodes }: Change): strin
 export class ActivityCounter {
   readonly #entries = new Map<string, SegmentActivity>();
   readonly #groups = new Map<SegmentActivity, Map<string, KeyGroup>>();
+  #revision = 0;
+  #groupedKeysOfRevision = 0;
 
   /** @param update the new value, if the write changed an existing key */
   addWrite(change: Change, prefixes: readonly string[], update: Buffer | undefined): void {
@@ -151,6 +156,11 @@ export class ActivityCounter {
     group.changes.push([revision, event === 'created' ? 1 : -1]);
     if (hadLease) group.leased.push([revision, -1]);
     else group[event].push([revision, crc32c(key) | 0]);
+    this.#groupedKeysOfRevision = revision === this.#revision ? this.#groupedKeysOfRevision + 1 : 1;
+    this.#revision = revision;
+    if (this.#groupedKeysOfRevision % KEYS_PER_REDUCTION !== 0) return;
+    const reducedGroups = decodeKeyGroups({ groups: encodeKeyGroups([...groups.values()]) });
+    this.#groups.set(entry, new Map(reducedGroups.map((each) => [each.name, each])));
   }
 
   #getOrCreateEntry({ atMs }: Change, ownKind: string): SegmentActivity {

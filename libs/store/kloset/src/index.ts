@@ -534,7 +534,13 @@ export {
   readMassDeletions,
 } from './change-log/mass-deletions.ts';
 export { collectActivityCounts } from './change-log/activity-counts.ts';
-export { encodeKeyGroups, getKeyFolder, mergeFolders, type KeyGroup } from './change-log/key-groups.ts';
+export {
+  decodeKeyGroups,
+  encodeKeyGroups,
+  getKeyFolder,
+  mergeFolders,
+  type KeyGroup,
+} from './change-log/key-groups.ts';
 export {
   hasFolders,
   isPrefixPattern,

@@ -1,3 +1,4 @@
+import { RevisionRowsBuilder } from '@etcd-kloset/mvcc';
 import { type Member } from './member-types.ts';
 import { EtcdError } from './etcd-error.ts';
 import { type RankedMember } from './rank-members.ts';
@@ -20,6 +21,10 @@ const MEMBERS = [
   ranked('x', { exclusionReason: 'It is gone.' }),
 ];
 
+function buildRevision(revision: bigint): WatchedRevision {
+  return { revision, rows: new RevisionRowsBuilder().add(Buffer.alloc(1), false).build(Number(revision)) };
+}
+
 /**
  * Watches fake members that each deliver the given number of revisions and then fail. The last one reports a
  * compaction.
@@ -33,10 +38,7 @@ async function watch(
     const count = BigInt(tells[asked.length]!);
     asked.push([id, from]);
     for (let revision = from; revision < from + count; revision++) {
-      yield await Promise.resolve({
-        revision,
-        events: [{ revision, isDelete: false, keyValue: Buffer.alloc(1) }],
-      });
+      yield await Promise.resolve(buildRevision(revision));
     }
     throw new EtcdError(asked.length < tells.length ? 'etcd.unreachable' : 'etcd.compacted', 'failed');
   }
@@ -67,8 +69,7 @@ describe('a watch of a cluster', () => {
     const waited: (number | undefined)[] = [];
     async function* member(_: Member, { from, lagTimeoutMs }: WatchOptions): AsyncGenerator<WatchedRevision> {
       waited.push(lagTimeoutMs);
-      const events = [{ revision: from, isDelete: false, keyValue: Buffer.alloc(1) }];
-      if (waited.length === 3) yield await Promise.resolve({ revision: from, events });
+      if (waited.length === 3) yield await Promise.resolve(buildRevision(from));
       if (waited.length < 4) throw new EtcdError('etcd.stalled', 'failed', { retryable: true });
       throw new EtcdError('etcd.compacted', 'failed');
     }
@@ -88,8 +89,7 @@ describe('a watch of a cluster', () => {
       asked.push(fragments);
       if (asked.length === 1) throw new EtcdError('etcd.too-much', 'too long');
       if (asked.length === 3) throw new EtcdError('etcd.compacted', 'failed');
-      const events = [{ revision: from, isDelete: false, keyValue: Buffer.alloc(1) }];
-      yield await Promise.resolve({ revision: from, events });
+      yield await Promise.resolve(buildRevision(from));
     }
     const watching = watchCluster(
       { listRankedMembers: () => Promise.resolve(MEMBERS), watch: member },

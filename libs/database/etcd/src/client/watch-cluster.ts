@@ -54,19 +54,17 @@ export async function* watchCluster(
           options.onMemberChange?.(member, interruption.error);
       }
       interruption = undefined;
-      const lastRevisionKeyValues =
-        lastRevisionWithEvents?.events.map(({ keyValue }) => keyValue) ?? options.before;
       const mayStartAtCompaction = lastRevisionWithEvents === undefined && options.mayStartAtCompaction;
       const watchOptions = {
         ...options,
         from: nextRevision,
-        before: lastRevisionKeyValues,
+        before: lastRevisionWithEvents?.rows ?? options.before,
         lagTimeoutMs,
         fragments: usesFragments,
         mayStartAtCompaction,
       };
       for await (const watchedRevision of cluster.watch(member, watchOptions)) {
-        if (watchedRevision.events.length > 0) {
+        if (watchedRevision.rows.length > 0) {
           nextRevision = watchedRevision.revision + 1n;
           lastRevisionWithEvents = watchedRevision;
           failureCount = 0;

@@ -53,8 +53,8 @@ async function watch(
   const reported: [bigint, number][] = [];
   const revisionNow = () => Promise.resolve(clusterRevision);
   try {
-    for await (const { revision, events } of watchMember(() => Promise.resolve(call), revisionNow, rest)) {
-      reported.push([revision, events.length]);
+    for await (const { revision, rows } of watchMember(() => Promise.resolve(call), revisionNow, rest)) {
+      reported.push([revision, rows.length]);
     }
   } catch (error) {
     return { reported, error };
@@ -127,18 +127,19 @@ describe('a watch of one member', () => {
         [1, key],
         [3, 4n],
       ]);
+    const toRow = (key: string): { value: Uint8Array } => ({ value: keyValue(key) });
     const deletion = encodeMessage([
       [1, 1n],
       [2, keyValue('d')],
     ]);
     const messages = [message(9n, put('b', 4n), [11, deletion], put('a', 5n))];
     // Some releases omit deletions in that revision.
-    const same = await watch(messages, { from: 5n, before: ['a', 'b', 'c', 'd'].map(keyValue) });
+    const same = await watch(messages, { from: 5n, before: ['a', 'b', 'c', 'd'].map(toRow) });
     expect(same).toMatchObject({ reported: [[5n, 1]], error: { message: 'gone' } });
-    const asInRows = [keyValue('b'), encodeMessage([[1, 'd']])];
+    const asInRows = [toRow('b'), { value: encodeMessage([[1, 'd']]) }];
     expect(await watch(messages, { from: 5n, before: asInRows })).toMatchObject({ reported: [[5n, 1]] });
     for (const before of [['b'], ['d', 'b'], []]) {
-      const other = await watch(messages, { from: 5n, before: before.map(keyValue) });
+      const other = await watch(messages, { from: 5n, before: before.map(toRow) });
       expect(other).toMatchObject({ reported: [], error: { code: 'etcd.restored' } });
     }
   });

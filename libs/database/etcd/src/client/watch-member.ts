@@ -1,21 +1,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatBytes, formatCount } from '@etcd-kloset/errors';
+import { type RevisionRow, type RevisionRows, RevisionRowsBuilder } from '@etcd-kloset/mvcc';
 import { cancelledError, type RevisionLimit } from './connection-settings.ts';
 import { EtcdError } from './etcd-error.ts';
 import { type MemberProbes, waitUntilMemberFreezes } from './frozen-member.ts';
 import { GRPC, type GrpcStatus } from './grpc/call.ts';
-import { readMessages } from './grpc/read-messages.ts';
+import { readMessages, releaseMessage } from './grpc/read-messages.ts';
 import { type Member } from './member-types.ts';
 import { decodeWatchResponse, type WatchedEvent, type WatchResponse } from './wire/watch-messages.ts';
 
 export interface WatchOptions {
   /** The first revision to deliver. */
   readonly from: bigint;
-  /**
-   * The changes of revision `from - 1` in order, if known: the KeyValue of a put, or only the key of a
-   * deletion, as rows store them. If etcd reports different changes there, the cluster was restored.
-   */
-  readonly before?: readonly Uint8Array[] | undefined;
+  /** The rows of revision `from - 1` in order, if known. If etcd reports different changes there, the cluster was restored. */
+  readonly before?: Iterable<Pick<RevisionRow, 'value'>> | undefined;
   /**
    * Allows `from` to be the compaction revision itself, at which some etcd releases omit deletions. Default: the revision before
    * `from` must still exist, so that no event can be missing.
@@ -48,10 +46,10 @@ export interface MemberWatchOptions extends WatchOptions {
 export interface WatchedRevision {
   readonly revision: bigint;
   /**
-   * The events in transaction order. An empty list is a heartbeat, and does not mean that all revisions up to
-   * this one were delivered.
+   * A revision without rows is a progress notification from a member that is at this revision. It does not mean that
+   * all revisions up to this one were delivered.
    */
-  readonly events: readonly WatchedEvent[];
+  readonly rows: RevisionRows;
 }
 
 /** A running Watch call, with a function that converts its status into an error. */
@@ -90,7 +88,7 @@ export async function* watchMember(
 ): AsyncGenerator<WatchedRevision, void, undefined> {
   const {
     from: startRevision,
-    before: precedingRevisionKeyValues,
+    before: precedingRows,
     signal,
     lagTimeoutMs = LAG_TIMEOUT_MS,
     onClusterRevision,
@@ -101,7 +99,7 @@ export async function* watchMember(
     startRevision > 1n && options.mayStartAtCompaction !== true ? startRevision - 1n : startRevision,
   );
   const { endpoint, answer: responseStream, cancel, probes: livenessProbes } = call;
-  const watchProgress = new WatchProgress(startRevision, precedingRevisionKeyValues, options.revisionLimit);
+  const watchProgress = new WatchProgress(startRevision, precedingRows, options.revisionLimit);
   const watchEndController = new AbortController();
   let lagOrFreezeError: EtcdError | undefined;
   signal?.addEventListener('abort', cancel, { once: true });
@@ -142,13 +140,13 @@ export async function* watchMember(
       if (response.isCanceled) {
         throw call.statusToError({ code: GRPC.UNKNOWN, details: response.cancelReason });
       }
-      for (const completeRevision of watchProgress.assembleRevisionsFromResponse(response)) {
+      for (const completeRevision of watchProgress.assembleRevisionsFromResponse(response, message)) {
         watchProgress.isWaitingForMember = false;
         yield completeRevision;
         watchProgress.isWaitingForMember = true;
         if (
           options.fragments === true &&
-          completeRevision.events.length > 0 &&
+          completeRevision.rows.length > 0 &&
           completeRevision.revision > call.revision
         )
           return;
@@ -185,21 +183,20 @@ class WatchProgress {
   #receivedAt = performance.now();
   readonly #from: bigint;
   /** The changes of revision `from - 1` that have not been matched yet, or undefined if they are unknown. */
-  readonly #precedingRevisionChanges: IterableIterator<Uint8Array> | undefined;
+  readonly #precedingRevisionChanges: Iterator<Pick<RevisionRow, 'value'>> | undefined;
   /**
    * The member's revision in its latest response with events, or undefined if none has arrived since the last
    * check.
    */
   #memberRevision: bigint | undefined;
-  /** The events of the last revision, while further fragments may follow. */
-  #events: WatchedEvent[] = [];
-  #eventBytes = 0;
+  /** The rows of the last revision, while further fragments may follow. */
+  #rows = new RevisionRowsBuilder();
   readonly #limit: RevisionLimit | undefined;
 
-  constructor(from: bigint, before: readonly Uint8Array[] | undefined, limit: RevisionLimit | undefined) {
+  constructor(from: bigint, before: WatchOptions['before'], limit: RevisionLimit | undefined) {
     this.#limit = limit;
     this.#from = from;
-    this.#precedingRevisionChanges = before?.values();
+    this.#precedingRevisionChanges = before?.[Symbol.iterator]();
     this.last = from - 1n;
   }
 
@@ -216,40 +213,38 @@ class WatchProgress {
     }
   }
 
-  /** Adds a response and yields the revisions that it completes. */
-  *assembleRevisionsFromResponse({
-    header,
-    isCreated,
-    isFragment,
-    hasEvents,
-    events,
-  }: WatchResponse): Generator<WatchedRevision> {
+  /** Adds a response and yields the revisions that it completes. It may free the message that the response was decoded from. */
+  *assembleRevisionsFromResponse(
+    { header, isCreated, isFragment, hasEvents, events }: WatchResponse,
+    message: Buffer,
+  ): Generator<WatchedRevision> {
     if (!hasEvents) {
-      if (!isCreated) yield { revision: header.revision, events: [] };
+      if (!isCreated) yield { revision: header.revision, rows: new RevisionRowsBuilder().build(0) };
       return;
     }
     this.#memberRevision = header.revision;
     for (const event of events) {
       if (event.revision === this.#from - 1n) this.#requireEventSeenBefore(event);
       if (event.revision < this.#from) continue;
-      if (event.revision !== this.last && this.#events.length > 0) yield this.#takeRevision();
+      if (event.revision !== this.last && this.#rows.length > 0) yield this.#takeRevision();
       this.last = event.revision;
-      this.#events.push(event);
-      this.#eventBytes += event.keyValue.length;
+      this.#rows.add(event.keyValue, event.isDelete);
       if (
         this.#limit !== undefined &&
-        (this.#events.length > this.#limit.keys || this.#eventBytes > this.#limit.bytes)
+        (this.#rows.length > this.#limit.keys || this.#rows.byteLength > this.#limit.bytes)
       )
         throw revisionTooLargeError(event.revision, this.#limit);
     }
-    if (!isFragment && this.#events.length > 0) yield this.#takeRevision();
+    if (isFragment) return;
+    const lastRevision = this.#takeRevision();
+    releaseMessage(message);
+    if (lastRevision.rows.length > 0) yield lastRevision;
   }
 
   #takeRevision(): WatchedRevision {
-    const completeRevision = { revision: this.last, events: this.#events };
-    this.#events = [];
-    this.#eventBytes = 0;
-    return completeRevision;
+    const rows = this.#rows.build(Number(this.last));
+    this.#rows = new RevisionRowsBuilder();
+    return { revision: this.last, rows };
   }
 
   /**
@@ -257,9 +252,11 @@ class WatchProgress {
    * can omit deletions.
    */
   #requireEventSeenBefore({ revision, keyValue }: WatchedEvent): void {
-    if (this.#precedingRevisionChanges === undefined) return;
-    for (const knownChangeBytes of this.#precedingRevisionChanges) {
-      if (Buffer.compare(knownChangeBytes, keyValue.subarray(0, knownChangeBytes.length)) === 0) return;
+    const changes = this.#precedingRevisionChanges;
+    if (changes === undefined) return;
+    for (let change = changes.next(); change.done !== true; change = changes.next()) {
+      const { value } = change.value;
+      if (Buffer.compare(value, keyValue.subarray(0, value.length)) === 0) return;
     }
     throw clusterRestoredError(`now has different changes in revision ${revision}`);
   }

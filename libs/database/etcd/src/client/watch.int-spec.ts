@@ -43,7 +43,7 @@ class Follower {
     while (this.#last < revision) {
       const { value, done } = await this.#watch.next();
       if (done === true) throw new Error('the watch has ended');
-      if (value.events.length === 0) continue;
+      if (value.rows.length === 0) continue;
       expect(value.revision).toBe(this.#last + 1n);
       this.#last = value.revision;
     }

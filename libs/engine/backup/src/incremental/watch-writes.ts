@@ -1,6 +1,6 @@
 import { type EtcdClient } from '@etcd-kloset/etcd';
 import { findUserKey, KeyMap, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
-import { convertWatchEventsToRows } from '@etcd-kloset/change-log';
+import { detectWatchGaps } from '@etcd-kloset/change-log';
 import { FullSnapshotNeeded } from './fallback-errors.ts';
 import { type SpooledRows } from './spooled-rows.ts';
 
@@ -42,7 +42,7 @@ export async function watchAndSpoolWrites(
   const watchStream = client.watch({ from: startRevision, signal: AbortSignal.any([signal, timeoutSignal]) });
   const keyBounds = { keyStart: 0, keyEnd: 0 };
   try {
-    for await (const { revision, rows, gap } of convertWatchEventsToRows(watchStream, startRevision)) {
+    for await (const { revision, rows, gap } of detectWatchGaps(watchStream, startRevision)) {
       if (gap !== undefined)
         throw new FullSnapshotNeeded(`the watch skipped writes after revision ${gap.after}`);
       for (const { key, value } of rows) {

@@ -15,7 +15,7 @@ import {
   type WriteOperation,
 } from '@etcd-kloset/testing';
 import { importFile } from '@etcd-kloset/backup';
-import { convertWatchEventsToRows } from '@etcd-kloset/change-log';
+import { detectWatchGaps } from '@etcd-kloset/change-log';
 import {
   makeTestStore,
   type Row,
@@ -229,12 +229,9 @@ for (const version of testedEtcdVersions()) {
         const watcher = await connectEtcd({ endpoints: cluster.endpoints });
         const from = BigInt(snapshot.summary.compactRevision + 1);
         try {
-          for await (const { revision, rows, gap } of convertWatchEventsToRows(
-            watcher.watch({ from }),
-            from,
-          )) {
+          for await (const { revision, rows, gap } of detectWatchGaps(watcher.watch({ from }), from)) {
             expect(gap).toBeUndefined();
-            const copied = rows.map(({ key, value }): Row => [Buffer.from(key), Buffer.from(value)]);
+            const copied = Array.from(rows, ({ key, value }): Row => [Buffer.from(key), Buffer.from(value)]);
             history.push({ revision: Number(revision), rows: copied });
             if (revision >= until) break;
           }

@@ -1,6 +1,7 @@
 import {
   createEmptyFields,
   isRevisionKey,
+  type KeyValueFields,
   parseCanonicalKeyValue,
   readMainRevision,
   readSubRevision,
@@ -49,17 +50,14 @@ export interface PayloadSections {
   readonly values: Uint8Array;
 }
 
-interface ParsedRow {
-  main: number;
-  sub: number;
-  flags: number;
-  key: string;
-  keyStart: number;
-  sinceCreate: number;
-  version: number;
-  lease: bigint;
-  valueStart: number;
-  valueEnd: number;
+/** The offsets of the rows and of their keys. Objects would need more memory than the rows of a mass deletion do. */
+interface RowLayout {
+  readonly rowStarts: Uint32Array;
+  /** The key of a row with the flag `ROW_RAW` is empty. */
+  readonly keyStarts: Uint32Array;
+  readonly keyLengths: Uint32Array;
+  readonly lowestMainRevision: number;
+  readonly valueBytes: number;
 }
 
 /** @param allocate provides the buffer for the values section, so that frequent callers can reuse one */
@@ -67,118 +65,150 @@ export function encodeRowsPayload(
   rows: RawRows,
   allocate: (bytes: number) => Uint8Array = (bytes) => Buffer.allocUnsafe(bytes),
 ): PayloadSections {
-  const parsedRows = parseRows(rows);
-  // Latin-1 strings compare as bytes do, and engines sort strings fast.
-  parsedRows.sort((a, b) => (a.key < b.key ? -1 : a.key > b.key ? 1 : a.main - b.main || a.sub - b.sub));
+  const { bytes, lengths } = rows;
+  const count = lengths.length;
+  const { rowStarts, keyStarts, keyLengths, lowestMainRevision, valueBytes } = readRowLayout(rows);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const countSharedKeyBytes = (a: number, b: number): number =>
+    countEqualBytes(view, keyStarts[a]!, keyStarts[b]!, Math.min(keyLengths[a]!, keyLengths[b]!));
+  const sortedRows = Array.from({ length: count }, (_, row) => row).sort((a, b) => {
+    const sharedLength = countSharedKeyBytes(a, b);
+    if (sharedLength < keyLengths[a]! && sharedLength < keyLengths[b]!)
+      return bytes[keyStarts[a]! + sharedLength]! - bytes[keyStarts[b]! + sharedLength]!;
+    return keyLengths[a]! - keyLengths[b]! || compareRevisions(bytes, rowStarts[a]!, rowStarts[b]!);
+  });
 
-  const lowestMainRevision = parsedRows.reduce(
-    (low, row) => Math.min(low, row.main),
-    Number.MAX_SAFE_INTEGER,
-  );
-  const flagsWriter = new ByteWriter(parsedRows.length);
-  const sharedPrefixLengths = new ByteWriter(parsedRows.length);
-  const keySuffixLengths = new ByteWriter(parsedRows.length);
-  const keySuffixes = new ByteWriter(parsedRows.reduce((sum, { key }) => sum + key.length, 0));
-  const mainRevisionDeltas = new ByteWriter(parsedRows.length * 3);
-  const subRevisions = new ByteWriter(parsedRows.length);
-  const createRevisionDeltas = new ByteWriter(parsedRows.length * 3);
-  const keyVersionsWriter = new ByteWriter(parsedRows.length);
+  const flagsWriter = new ByteWriter(count);
+  const sharedPrefixLengths = new ByteWriter(count);
+  const keySuffixLengths = new ByteWriter(count);
+  const mainRevisionDeltas = new ByteWriter(count * 3);
+  const subRevisions = new ByteWriter(count);
+  const createRevisionDeltas = new ByteWriter(count * 3);
+  const keyVersionsWriter = new ByteWriter(count);
   const leaseIds = new ByteWriter(16);
-  const valueLengths = new ByteWriter(parsedRows.length * 2);
-  const valuesSection = allocate(parsedRows.reduce((sum, row) => sum + row.valueEnd - row.valueStart, 0));
+  const valueLengths = new ByteWriter(count * 2);
+  const valuesSection = allocate(valueBytes);
 
-  let previousKey: Uint8Array = new Uint8Array(0);
+  const fields = createEmptyFields();
+  const sharedLengths = new Uint32Array(count);
+  let keySuffixBytes = 0;
   let valuesWriteOffset = 0;
-  for (const row of parsedRows) {
-    flagsWriter.u8(row.flags);
-    const key = rows.bytes.subarray(row.keyStart, row.keyStart + row.key.length);
-    const sharedLength = computeSharedPrefixLength(previousKey, key);
+  for (let position = 0; position < count; position++) {
+    const row = sortedRows[position]!;
+    const flags = parseRow(rows, row, rowStarts[row]!, fields);
+    flagsWriter.u8(flags);
+    const sharedLength = position === 0 ? 0 : countSharedKeyBytes(sortedRows[position - 1]!, row);
+    sharedLengths[row] = sharedLength;
     sharedPrefixLengths.varint(sharedLength);
-    keySuffixLengths.varint(key.length - sharedLength);
-    keySuffixes.writeBytes(key.subarray(sharedLength));
-    previousKey = key;
-    mainRevisionDeltas.varint(row.main - lowestMainRevision);
-    subRevisions.varint(row.sub);
-    if (row.flags === 0 || row.flags === ROW_LEASE) {
-      createRevisionDeltas.varint(row.sinceCreate);
-      keyVersionsWriter.varint(row.version);
+    keySuffixLengths.varint(keyLengths[row]! - sharedLength);
+    keySuffixBytes += keyLengths[row]! - sharedLength;
+    const main = readMainRevision(bytes, rowStarts[row]!);
+    mainRevisionDeltas.varint(main - lowestMainRevision);
+    subRevisions.varint(readSubRevision(bytes, rowStarts[row]!));
+    if (flags === 0 || flags === ROW_LEASE) {
+      createRevisionDeltas.varint(main - fields.createRevision);
+      keyVersionsWriter.varint(fields.version);
     }
-    if (row.flags & ROW_LEASE) leaseIds.u64(row.lease);
-    const valueSize = row.valueEnd - row.valueStart;
+    if (flags & ROW_LEASE) leaseIds.u64(fields.lease);
+    const valueSize = fields.valueEnd - fields.valueStart;
     valueLengths.varint(valueSize);
-    valuesSection.set(rows.bytes.subarray(row.valueStart, row.valueEnd), valuesWriteOffset);
+    valuesSection.set(bytes.subarray(fields.valueStart, fields.valueEnd), valuesWriteOffset);
     valuesWriteOffset += valueSize;
   }
 
-  const columns = [
-    flagsWriter,
-    sharedPrefixLengths,
-    keySuffixLengths,
-    keySuffixes,
+  const columnsBeforeKeys = [flagsWriter, sharedPrefixLengths, keySuffixLengths];
+  const columnsAfterKeys = [
     mainRevisionDeltas,
     subRevisions,
     createRevisionDeltas,
     keyVersionsWriter,
     leaseIds,
     valueLengths,
-  ].map((column) => column.finish());
-  // A writer that had to grow would hold the keys of a mass deletion several times.
-  const indexWriter = new ByteWriter(columns.reduce((sum, { length }) => sum + length, INDEX_OVERHEAD_BYTES))
-    .varint(parsedRows.length)
-    .varint(parsedRows.length === 0 ? 0 : lowestMainRevision);
-  for (const column of columns) indexWriter.writeLengthPrefixed(column);
+  ];
+  // The keys go straight into an index of the final size, so that those of a mass deletion are copied only once.
+  const indexWriter = new ByteWriter(
+    [...columnsBeforeKeys, ...columnsAfterKeys].reduce(
+      (sum, { length }) => sum + length,
+      INDEX_OVERHEAD_BYTES + keySuffixBytes,
+    ),
+  )
+    .varint(count)
+    .varint(count === 0 ? 0 : lowestMainRevision);
+  for (const column of columnsBeforeKeys) indexWriter.writeLengthPrefixed(column.finish());
+  indexWriter.varint(keySuffixBytes);
+  for (const row of sortedRows)
+    indexWriter.writeBytes(
+      bytes.subarray(keyStarts[row]! + sharedLengths[row]!, keyStarts[row]! + keyLengths[row]!),
+    );
+  for (const column of columnsAfterKeys) indexWriter.writeLengthPrefixed(column.finish());
   return { index: indexWriter.finish(), values: valuesSection };
 }
 
-function parseRows({ bytes, lengths, tombstones }: RawRows): ParsedRow[] {
-  const parsedRows: ParsedRow[] = [];
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const keyValueFields = createEmptyFields();
-  let offset = 0;
-  for (let i = 0; i < lengths.length; i++) {
-    const revisionKeySize = tombstones[i] ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE;
-    const valueStart = offset + revisionKeySize;
-    const end = offset + lengths[i]!;
-    if (!isRevisionKey(bytes, offset, valueStart)) throw new RangeError('a row has no revision key');
-    const row: ParsedRow = {
-      main: readMainRevision(bytes, offset),
-      sub: readSubRevision(bytes, offset),
-      flags: tombstones[i] ? ROW_TOMBSTONE : 0,
-      key: '',
-      keyStart: 0,
-      sinceCreate: 0,
-      version: 0,
-      lease: 0n,
-      valueStart,
-      valueEnd: end,
-    };
-    if (
-      parseCanonicalKeyValue(bytes, valueStart, end, keyValueFields) &&
-      canEncodeLosslesslyInColumns(row, keyValueFields)
-    ) {
-      row.key = buffer.toString('latin1', keyValueFields.keyStart, keyValueFields.keyEnd);
-      row.keyStart = keyValueFields.keyStart;
-      row.sinceCreate = row.main - keyValueFields.createRevision;
-      row.version = keyValueFields.version;
-      row.lease = keyValueFields.lease;
-      row.valueStart = keyValueFields.valueStart;
-      row.valueEnd = keyValueFields.valueEnd;
-      if (row.lease !== 0n) row.flags |= ROW_LEASE;
-    } else {
-      row.flags |= ROW_RAW;
-    }
-    parsedRows.push(row);
-    offset = end;
+function readRowLayout(rows: RawRows): RowLayout {
+  const count = rows.lengths.length;
+  const [rowStarts, keyStarts, keyLengths] = [
+    new Uint32Array(count),
+    new Uint32Array(count),
+    new Uint32Array(count),
+  ];
+  const fields = createEmptyFields();
+  let lowestMainRevision = Number.MAX_SAFE_INTEGER;
+  let valueBytes = 0;
+  for (let row = 0, rowStart = 0; row < count; rowStart += rows.lengths[row++]!) {
+    parseRow(rows, row, rowStart, fields);
+    rowStarts[row] = rowStart;
+    keyStarts[row] = fields.keyStart;
+    keyLengths[row] = fields.keyEnd - fields.keyStart;
+    lowestMainRevision = Math.min(lowestMainRevision, readMainRevision(rows.bytes, rowStart));
+    valueBytes += fields.valueEnd - fields.valueStart;
   }
-  return parsedRows;
+  return { rowStarts, keyStarts, keyLengths, lowestMainRevision, valueBytes };
+}
+
+/** Parses a row into `fields`, and returns its flags. A raw row gets an empty key, and its whole message as the value. */
+function parseRow(
+  { bytes, lengths, tombstones }: RawRows,
+  row: number,
+  rowStart: number,
+  fields: KeyValueFields,
+): number {
+  const flags = tombstones[row] ? ROW_TOMBSTONE : 0;
+  const valueStart = rowStart + (tombstones[row] ? TOMBSTONE_KEY_SIZE : REVISION_KEY_SIZE);
+  const rowEnd = rowStart + lengths[row]!;
+  if (!isRevisionKey(bytes, rowStart, valueStart)) throw new RangeError('a row has no revision key');
+  if (
+    parseCanonicalKeyValue(bytes, valueStart, rowEnd, fields) &&
+    canEncodeLosslesslyInColumns(flags, readMainRevision(bytes, rowStart), fields)
+  )
+    return fields.lease === 0n ? flags : flags | ROW_LEASE;
+  fields.keyStart = fields.keyEnd = fields.valueStart = valueStart;
+  fields.valueEnd = rowEnd;
+  return flags | ROW_RAW;
+}
+
+/** Returns how many bytes are equal from two offsets on. It compares four at a time, because keys share long prefixes. */
+function countEqualBytes(view: DataView, a: number, b: number, maxLength: number): number {
+  let length = 0;
+  while (length + 4 <= maxLength && view.getInt32(a + length, true) === view.getInt32(b + length, true))
+    length += 4;
+  while (length < maxLength && view.getUint8(a + length) === view.getUint8(b + length)) length++;
+  return length;
+}
+
+/** Compares the revision keys at two offsets. */
+function compareRevisions(bytes: Uint8Array, a: number, b: number): number {
+  return (
+    readMainRevision(bytes, a) - readMainRevision(bytes, b) ||
+    readSubRevision(bytes, a) - readSubRevision(bytes, b)
+  );
 }
 
 /**
  * Whether the columns can represent the row exactly: a tombstone has only a key, and a put has its own
  * revision as mod_revision.
  */
-function canEncodeLosslesslyInColumns(row: ParsedRow, fields: ReturnType<typeof createEmptyFields>): boolean {
-  if (row.flags & ROW_TOMBSTONE) {
+function canEncodeLosslesslyInColumns(flags: number, main: number, fields: KeyValueFields): boolean {
+  if (flags & ROW_TOMBSTONE) {
     return (
       fields.createRevision === 0 &&
       fields.modRevision === 0 &&
@@ -187,7 +217,7 @@ function canEncodeLosslesslyInColumns(row: ParsedRow, fields: ReturnType<typeof 
       fields.valueStart === fields.valueEnd
     );
   }
-  return fields.modRevision === row.main && fields.createRevision > 0 && fields.createRevision <= row.main;
+  return fields.modRevision === main && fields.createRevision > 0 && fields.createRevision <= main;
 }
 
 /**

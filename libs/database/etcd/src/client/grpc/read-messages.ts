@@ -1,5 +1,12 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { EtcdError } from '../etcd-error.ts';
 import { PREFIX_BYTES } from './call.ts';
+
+/** A message of this size spans several chunks of the stream, so it has a buffer of its own. */
+const LARGE_MESSAGE_BYTES = 1024 * 1024;
+/** Garbage is collected before a message of this size is read, so that the two do not add up in the peak memory. */
+const HUGE_MESSAGE_BYTES = 32 * 1024 * 1024;
 
 /**
  * Splits a gRPC response stream into messages. A message is copied only if it spans several chunks. The
@@ -30,6 +37,7 @@ export async function* readMessages(
       } else {
         const messageLength = parseLengthPrefix(lengthPrefix, maxBytes);
         if (offset + messageLength > receivedBuffer.length) {
+          if (messageLength >= HUGE_MESSAGE_BYTES) collectGarbage();
           bufferBeingFilled = Buffer.allocUnsafeSlow(messageLength);
         } else {
           yield receivedBuffer.subarray(offset, offset + messageLength);
@@ -39,6 +47,19 @@ export async function* readMessages(
       filledBytes = 0;
     }
   }
+}
+
+/** Frees a large message at once, which the garbage collector would do much later. No view of it may be used afterwards. */
+export function releaseMessage({ buffer, length }: Buffer): void {
+  if (length >= LARGE_MESSAGE_BYTES && buffer instanceof ArrayBuffer && buffer.byteLength === length)
+    buffer.transfer(0);
+}
+
+function collectGarbage(): void {
+  // V8 offers the function only to contexts that are created after the flag is set.
+  setFlagsFromString('--expose-gc');
+  // This flavor also returns the freed pages to the operating system.
+  (runInNewContext('gc') as NodeJS.GCFunction)({ type: 'major', execution: 'sync', flavor: 'last-resort' });
 }
 
 function parseLengthPrefix(lengthPrefix: Buffer, maxBytes: number): number {

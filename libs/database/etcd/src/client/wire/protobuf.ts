@@ -52,29 +52,49 @@ interface FieldVisitor {
 /** Calls the visitor for each field. Throws `etcd.bad-response` if the message is truncated or malformed. */
 export function readFields(message: Uint8Array, visitor: FieldVisitor): void {
   const cursor: Cursor = { message, at: 0 };
+  while (cursor.at < message.length) readField(cursor, visitor);
+}
+
+/** Yields the values of a repeated length-delimited field one at a time, as views of the message. */
+export function* readRepeatedField(
+  message: Uint8Array,
+  fieldNumber: number,
+): Generator<Uint8Array, void, undefined> {
+  const cursor: Cursor = { message, at: 0 };
+  const values: Uint8Array[] = [];
+  const visitor: FieldVisitor = {
+    bytes(field, value) {
+      if (field === fieldNumber) values.push(value);
+    },
+  };
   while (cursor.at < message.length) {
-    const tag = Number(readVarint(cursor));
-    const fieldNumber = Math.floor(tag / 8);
-    switch (tag % 8) {
-      case VARINT: {
-        const value = readVarint(cursor);
-        visitor.varint?.(fieldNumber, value);
-        break;
-      }
-      case BYTES: {
-        const value = readBytes(cursor, Number(readVarint(cursor)));
-        visitor.bytes?.(fieldNumber, value);
-        break;
-      }
-      case FIXED64:
-        readBytes(cursor, 8);
-        break;
-      case FIXED32:
-        readBytes(cursor, 4);
-        break;
-      default:
-        throw malformedMessageError(`a field of wire type ${tag % 8}`);
+    readField(cursor, visitor);
+    if (values.length > 0) yield values.pop()!;
+  }
+}
+
+function readField(cursor: Cursor, visitor: FieldVisitor): void {
+  const tag = Number(readVarint(cursor));
+  const fieldNumber = Math.floor(tag / 8);
+  switch (tag % 8) {
+    case VARINT: {
+      const value = readVarint(cursor);
+      visitor.varint?.(fieldNumber, value);
+      break;
     }
+    case BYTES: {
+      const value = readBytes(cursor, Number(readVarint(cursor)));
+      visitor.bytes?.(fieldNumber, value);
+      break;
+    }
+    case FIXED64:
+      readBytes(cursor, 8);
+      break;
+    case FIXED32:
+      readBytes(cursor, 4);
+      break;
+    default:
+      throw malformedMessageError(`a field of wire type ${tag % 8}`);
   }
 }
 

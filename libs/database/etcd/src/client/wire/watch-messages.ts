@@ -1,5 +1,5 @@
 import { decodeHeader, createEmptyHeader, type WithHeader } from './messages.ts';
-import { encodeMessage, readFields, toSignedInt64 } from './protobuf.ts';
+import { encodeMessage, readFields, readRepeatedField, toSignedInt64 } from './protobuf.ts';
 
 /** The messages of etcd's Watch service. */
 
@@ -47,7 +47,6 @@ export function encodeWatchRequest(from: bigint, fragments: boolean): Buffer {
 }
 
 export function decodeWatchResponse(message: Uint8Array): WatchResponse {
-  const eventBounds: number[] = [];
   const response: WatchResponse = {
     header: createEmptyHeader(),
     isCreated: false,
@@ -56,7 +55,7 @@ export function decodeWatchResponse(message: Uint8Array): WatchResponse {
     compactRevision: 0n,
     isFragment: false,
     hasEvents: false,
-    events: decodeEvents(message, eventBounds),
+    events: decodeEvents(message),
   };
   readFields(message, {
     varint(field, value) {
@@ -68,17 +67,14 @@ export function decodeWatchResponse(message: Uint8Array): WatchResponse {
     bytes(field, value) {
       if (field === 1) response.header = decodeHeader(value);
       else if (field === 6) response.cancelReason = Buffer.from(value).toString('utf8');
-      else if (field === 11) eventBounds.push(value.byteOffset - message.byteOffset, value.length);
+      else if (field === 11) response.hasEvents = true;
     },
   });
-  response.hasEvents = eventBounds.length > 0;
   return response;
 }
 
-/** @param bounds the offset and the length of each event */
-function* decodeEvents(message: Uint8Array, bounds: readonly number[]): Generator<WatchedEvent> {
-  for (let at = 0; at < bounds.length; at += 2)
-    yield decodeEvent(message.subarray(bounds[at], bounds[at]! + bounds[at + 1]!));
+function* decodeEvents(message: Uint8Array): Generator<WatchedEvent> {
+  for (const event of readRepeatedField(message, 11)) yield decodeEvent(event);
 }
 
 function decodeEvent(message: Uint8Array): WatchedEvent {

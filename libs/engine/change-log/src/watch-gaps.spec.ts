@@ -1,7 +1,7 @@
 import { type WatchedRevision } from '@etcd-kloset/etcd';
-import { createKeyHasher, writeKeyValue } from '@etcd-kloset/mvcc';
+import { createKeyHasher, RevisionRowsBuilder, writeKeyValue } from '@etcd-kloset/mvcc';
 import { encodeRow } from '@etcd-kloset/snapshot-io/testing';
-import { convertWatchEventsToRows, type WatchedRows } from './watch-events-to-rows.ts';
+import { detectWatchGaps, type CheckedRevision } from './watch-gaps.ts';
 
 interface Change {
   readonly key: string;
@@ -11,7 +11,12 @@ interface Change {
 
 /** Builds a revision as a watch delivers it. */
 function watchedRevision(revision: number, ...changes: readonly Change[]): WatchedRevision {
-  const events = changes.map(({ key, version }) => {
+  return buildRevision(revision, changes);
+}
+
+function buildRevision(revision: number, changes: readonly Change[]): WatchedRevision {
+  const rows = new RevisionRowsBuilder();
+  for (const { key, version } of changes) {
     const isDelete = version === 0;
     const numbers = {
       createRevision: isDelete ? 0 : version === 1 ? revision : 1,
@@ -22,9 +27,9 @@ function watchedRevision(revision: number, ...changes: readonly Change[]): Watch
     const out = Buffer.alloc(100);
     const value = Buffer.from(isDelete ? '' : 'value');
     const end = writeKeyValue(out, 0, Buffer.from(key), numbers, value);
-    return { revision: BigInt(revision), isDelete, keyValue: out.subarray(0, end) };
-  });
-  return { revision: BigInt(revision), events };
+    rows.add(out.subarray(0, end), isDelete);
+  }
+  return { revision: BigInt(revision), rows: rows.build(revision) };
 }
 
 /** A watch that delivers exactly these revisions. */
@@ -35,10 +40,9 @@ async function* only(revisions: Iterable<WatchedRevision>): AsyncGenerator<Watch
 /** A fixed seed makes the same keys share a slot in every run. */
 const SEED = new Uint8Array(16).fill(7);
 
-async function follow(from: bigint, ...revisions: readonly WatchedRevision[]): Promise<WatchedRows[]> {
-  const followed: WatchedRows[] = [];
-  for await (const each of convertWatchEventsToRows(only(revisions), from, createKeyHasher(SEED)))
-    followed.push(each);
+async function follow(from: bigint, ...revisions: readonly WatchedRevision[]): Promise<CheckedRevision[]> {
+  const followed: CheckedRevision[] = [];
+  for await (const each of detectWatchGaps(only(revisions), from, createKeyHasher(SEED))) followed.push(each);
   return followed;
 }
 
@@ -49,7 +53,7 @@ async function gaps(from: bigint, ...revisions: readonly WatchedRevision[]): Pro
 const put = (version: number, key = 'a'): Change => ({ key, version });
 const deletion = (key = 'a'): Change => ({ key, version: 0 });
 
-describe('convertWatchEventsToRows', () => {
+describe('detectWatchGaps', () => {
   it('yields database rows, numbered by their place in the transaction', async () => {
     const [first, second] = await follow(
       7n,
@@ -57,7 +61,7 @@ describe('convertWatchEventsToRows', () => {
       watchedRevision(8, put(1, 'c'), deletion()),
     );
     expect(first).toMatchObject({ revision: 7n, gap: undefined });
-    const rows = [first!, second!].flatMap((each) => each.rows.map(({ key, value }) => [key, value]));
+    const rows = [first!, second!].flatMap((each) => Array.from(each.rows, ({ key, value }) => [key, value]));
     expect(rows).toEqual([
       encodeRow({ main: 7, key: 'a', value: 'value' }),
       encodeRow({ main: 7, sub: 1, key: 'b', value: 'value' }),
@@ -112,7 +116,7 @@ describe('convertWatchEventsToRows', () => {
   });
 
   it('does not let a progress notification close a gap', async () => {
-    const alive = { revision: 5n, events: [] };
+    const alive = watchedRevision(5);
     expect(await gaps(2n, watchedRevision(2, put(1)), alive, watchedRevision(6, put(2)))).toEqual([
       undefined,
       undefined,
@@ -121,21 +125,18 @@ describe('convertWatchEventsToRows', () => {
   });
 
   it('checks the versions of most keys in a small cluster', async () => {
-    const events = Array.from({ length: 500 }, (_, i) => watchedRevision(2, put(1, `key-${i}`)).events[0]!);
+    const changes = Array.from({ length: 500 }, (_, i) => put(1, `key-${i}`));
     const missed = Array.from({ length: 500 }, (_, i) => watchedRevision(3 + i, put(3, `key-${i}`)));
-    const found = (await gaps(2n, { revision: 2n, events }, ...missed)).filter((gap) => gap !== undefined);
+    const found = (await gaps(2n, buildRevision(2, changes), ...missed)).filter((gap) => gap !== undefined);
     expect(found.length).toBeGreaterThan(300);
   });
 
   it('checks only the most recently changed keys in a large cluster', async () => {
-    const events = Array.from(
-      { length: 500_000 },
-      (_, i) => watchedRevision(2, put(1, `key-${i}`)).events[0]!,
-    );
+    const changes = Array.from({ length: 500_000 }, (_, i) => put(1, `key-${i}`));
     const newest = watchedRevision(4, put(3, 'key-499999'));
     const forgotten = watchedRevision(5, put(3, 'key-0'));
     expect(
-      await gaps(2n, { revision: 2n, events }, watchedRevision(3, put(1, 'b')), newest, forgotten),
+      await gaps(2n, buildRevision(2, changes), watchedRevision(3, put(1, 'b')), newest, forgotten),
     ).toEqual([...[undefined, undefined], [2n, 4n], undefined]);
   });
 });

@@ -9,7 +9,7 @@ import {
 } from '@etcd-kloset/testing';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Row, readAllBucketsAndRows } from '@etcd-kloset/snapshot-io/testing';
-import { convertWatchEventsToRows } from './watch-events-to-rows.ts';
+import { detectWatchGaps } from './watch-gaps.ts';
 
 /** The shortest lease TTL that these members grant, in seconds. */
 const LEASE_TTL = 2;
@@ -72,10 +72,10 @@ for (const version of ETCD_VERSIONS) {
     /** Collects all rows by their key, until the row of {@link END} arrives. */
     async function follow(): Promise<Map<string, Buffer>> {
       const all = new Map<string, Buffer>();
-      for await (const { rows, gap } of convertWatchEventsToRows(client.watch({ from: 2n }), 2n)) {
+      for await (const { rows, gap } of detectWatchGaps(client.watch({ from: 2n }), 2n)) {
         expect(gap).toBeUndefined();
         for (const row of rows) all.set(Buffer.from(row.key).toString('hex'), Buffer.from(row.value));
-        if (rows.some((row) => Buffer.from(row.value).includes(END))) break;
+        if ([...rows].some((row) => Buffer.from(row.value).includes(END))) break;
       }
       return all;
     }
