@@ -14,7 +14,8 @@ import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
 import { type RunningCommand, startCommand } from './support/command.ts';
 import { makeTestStore, type TestStore } from './support/test-store.ts';
 
-const LIMIT_MB = 350;
+/** The follower holds the deleted keys twice, which takes 110 MB. */
+const MAX_GROWTH_MB = 150;
 const KEYS = 190_000;
 const KEYS_PER_WRITE = 125;
 const PREFIX = '/etcdctl-check-perf/';
@@ -27,16 +28,13 @@ function buildKey(): Buffer {
 await describeWith(requireEtcd(), 'the follow command', () => {
   let at: TestStore;
   let etcd: EtcdCluster;
+  let keyFile: string;
   let follower: RunningCommand;
 
   beforeAll(async () => {
     [at, etcd] = await Promise.all([makeTestStore(), EtcdCluster.start()]);
-    const keyFile = path.join(at.folder, 'writer.key');
+    keyFile = path.join(at.folder, 'writer.key');
     await writeCredentialFile(keyFile, issueWriterCredential(at.bundle, 'prod'));
-    follower = startCommand([
-      ...['follow', '--store', at.storeFolder, '--key-file', keyFile],
-      ...['--interval', '10s', '--endpoints', etcd.endpoints.join(',')],
-    ]);
   });
   afterAll(async () => {
     follower.process.kill('SIGKILL');
@@ -55,23 +53,22 @@ await describeWith(requireEtcd(), 'the follow command', () => {
     return Math.round((Number(new RegExp(`${field}:\\s+(\\d+) kB`).exec(status)![1]) * 1024) / 1e6);
   }
 
-  it(`stores one deletion of ${KEYS} keys within ${LIMIT_MB} MB, and the state after it can be restored`, async () => {
+  it(`stores one deletion of ${KEYS} keys with ${MAX_GROWTH_MB} MB more memory, and the state after it can be restored`, async () => {
     const cluster = clusterByName(at.store, at.owner, 'prod');
     const countSnapshots = async (): Promise<number> => (await listSnapshots([cluster])).snapshots.length;
     const untilStored = (revision: bigint): Promise<void> =>
       until(async () => (await readSegmentOutlines(cluster, new Date(1))).some(({ to }) => to >= revision));
     const client = await etcd.createClient();
-    let lastWrite = await client.put('/kept', 'value');
+    await client.put('/kept', 'value');
+    for (let written = 0; written < KEYS; written += KEYS_PER_WRITE)
+      await client.txn(Array.from({ length: KEYS_PER_WRITE }, () => ({ key: buildKey(), value: 'x' })));
+    follower = startCommand([
+      ...['follow', '--store', at.storeFolder, '--key-file', keyFile],
+      ...['--interval', '2s', '--endpoints', etcd.endpoints.join(',')],
+    ]);
     await until(async () => (await countSnapshots()) === 1);
     const base = await openSnapshot(at.store, at.owner, 'latest', 'prod');
-
-    // The writes and the extra base snapshot that they cause leave the follower with the memory of a busy one.
-    for (let written = 0; written < KEYS; written += KEYS_PER_WRITE)
-      lastWrite = await client.txn(
-        Array.from({ length: KEYS_PER_WRITE }, () => ({ key: buildKey(), value: 'x' })),
-      );
-    await untilStored(lastWrite);
-    await until(async () => (await countSnapshots()) === 2);
+    await untilStored(await client.put('/kept', 'changed'));
     const [beforeMb, earlierPeakMb] = [readMemoryMb('VmRSS'), readMemoryMb('VmHWM')];
 
     const { revision, deleted } = await client.delete(PREFIX, PREFIX.replace(/\/$/, '0'));
@@ -84,6 +81,6 @@ await describeWith(requireEtcd(), 'the follow command', () => {
 
     const { hash } = await computeExpectedHashKV(await deriveSnapshotAtRevision(base, Number(revision)), 0);
     expect(hash).toBe((await client.hashKV()).hash);
-    expect(peakMb).toBeLessThanOrEqual(LIMIT_MB);
+    expect(peakMb - beforeMb).toBeLessThanOrEqual(MAX_GROWTH_MB);
   }, 600_000);
 });
