@@ -9,6 +9,7 @@ import { waitUntilEndpointsMove } from './endpoint-monitor.ts';
 import { HashRecorder } from './hash-recorder.ts';
 import { LeaseRequests } from './lease-ttls.ts';
 import { startLiveKeyCounter } from './live-key-counter.ts';
+import { WatchBacklog } from './watch-backlog.ts';
 import { ContactMonitor } from './watch-delay-detector.ts';
 import { detectWatchGaps } from './watch-gaps.ts';
 
@@ -124,12 +125,12 @@ export class ClusterWatcher {
       this.#upToDateAt = undefined;
     }
     const { recorder: hashRecorder } = this.#chainHashRecorder;
-    // Revisions up to this one were written while the follower was not watching.
-    let lastBacklogRevision = 0;
+    const backlog = new WatchBacklog();
+    const extendBacklog = (): Promise<number> => backlog.extend(() => client.linearizableRevision());
     const recordWatchStart = async (): Promise<void> => {
       contactMonitor.recordWatchStart();
       const revisionRequestedAtMs = clock.getStoreTimeMs();
-      lastBacklogRevision = Number(await client.linearizableRevision());
+      const lastBacklogRevision = await extendBacklog();
       pendingSegments.recordWatchStart(clock.getStoreTimeMs(), lastBacklogRevision, revisionRequestedAtMs);
     };
     const startRevision = BigInt(receivedRevisions.revision + 1);
@@ -148,6 +149,7 @@ export class ClusterWatcher {
         storedUntilTracker.recordClusterRevision(Number(revision), time);
         const revisionReportAgeMs = Date.now() - time.getTime();
         if (revisionReportAgeMs < 0 || revisionReportAgeMs > MAX_REPORT_AGE_MS) return;
+        backlog.recordReport(Number(revision), revisionReportAgeMs);
         pendingSegments.recordClusterRevision(Number(revision), clock.getStoreTimeMs() - revisionReportAgeMs);
         if (Number(revision) === receivedRevisions.revision)
           this.#upToDateAt = clock.getLaterOfHostAndStoreMs() - revisionReportAgeMs;
@@ -171,9 +173,9 @@ export class ClusterWatcher {
       const contactLostAt = contactMonitor.takeContactLossTime();
       const receivedAtMs = clock.getLaterOfHostAndStoreMs();
       const mayBeDelayedByContactLoss = contactLostAt !== undefined || contactMonitor.isDraining;
-      const wasReceivedLate = mayBeDelayedByContactLoss || receivedRevisions.revision <= lastBacklogRevision;
-      if (contactLostAt !== undefined && receivedRevisions.revision > lastBacklogRevision)
-        this.#upToDateAt = contactLostAt;
+      const isInBacklog = backlog.includes(receivedRevisions.revision);
+      const wasReceivedLate = mayBeDelayedByContactLoss || isInBacklog;
+      if (contactLostAt !== undefined && !isInBacklog) this.#upToDateAt = contactLostAt;
       const notBeforeMs = this.#upToDateAt;
       if (!wasReceivedLate) this.#upToDateAt = receivedAtMs;
       const { liveKeys, liveNodes } = countLiveKeys(revisionWithRows);
@@ -198,10 +200,11 @@ export class ClusterWatcher {
           receivedRevisions.revision,
           contactMonitor.createUninterruptedCheck(),
         );
-      if (contactLostAt === undefined && !pendingSegments.isFull) continue;
-      await pendingSegments.waitForSpace(signal);
-      lastBacklogRevision = Number(await client.linearizableRevision());
-      contactMonitor.beginBacklogDrainPeriod();
+      if (contactLostAt !== undefined || pendingSegments.isFull) {
+        await pendingSegments.waitForSpace(signal);
+        await extendBacklog();
+        contactMonitor.beginBacklogDrainPeriod();
+      } else if (backlog.needsExtension(receivedRevisions.revision)) await extendBacklog();
     }
   }
 

@@ -2,7 +2,7 @@ import { type FollowerClock } from './follower-clock.ts';
 
 const TICK_MS = 500;
 /** A timer that is this late shows that the process was paused. */
-const PAUSED_MS = 2_000;
+export const PAUSED_MS = 2_000;
 /** The watch asks for the cluster's revision every ten seconds. A longer silence shows that the network was cut. */
 const CUT_MS = 13_000;
 
