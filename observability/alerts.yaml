@@ -183,6 +183,14 @@ groups:
           description: *details
           runbook: docs/runbook.md#klosethostfilesmissing
 
+      - alert: KlosetJoinStopped
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="join.stopped"})
+        labels: *severity
+        annotations:
+          summary: 'The join job of {{ $labels.cluster }} does not report'
+          description: *details
+          runbook: docs/runbook.md#klosetjoinstopped
+
       - alert: KlosetExpiring
         expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code=~"certificate.expiring|key.expiring|lock.expiring"})
         labels: *severity

@@ -105,6 +105,7 @@ config:
     trustedProxies: 1
     keys:
       - { name: admin, role: admin, hash: '${ADMIN_KEY_HASH}' }
+    # joinKeys lets kubeadm clusters register themselves: see docs/services/add-clusters.md.
 
   secrets:
     folder: /etc/etcd-kloset/secrets/clusters

@@ -34,6 +34,7 @@ api:
   trustedProxies: 1
   keys:
     - { name: admin, role: admin, hash: '${ADMIN_KEY_HASH}' }
+  # joinKeys lets kubeadm clusters register themselves: see docs/services/add-clusters.md.
 
 secrets:
   folder: /etc/etcd-kloset/secrets/clusters

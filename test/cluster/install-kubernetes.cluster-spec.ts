@@ -6,7 +6,7 @@ import { fillPlaceholders, prepareForChart, readCommands, runInRepository } from
 
 const PAGE = 'docs/services/kubernetes.md';
 const CHART_PAGE = 'docs/services/chart.md';
-const CLUSTERS_PAGE = 'docs/services/add-clusters.md';
+const CLUSTERS_PAGE = 'docs/reference/register-by-hand.md';
 const WATCH_PAGE = 'docs/services/watch.md';
 const WORKSTATION_PAGE = 'docs/services/workstation.md';
 const [generateKey, writeValues, install, readLog] = readCommands(PAGE, 'Install with Helm') as [

@@ -129,6 +129,7 @@ await describeConsole('every page of the console', (fixture) => {
     await goTo(page, 'stores/main');
     await page.getByText('Keep 24 hourly, 5 daily, 5 weekly').waitFor();
     await goTo(page, 'add-cluster');
+    await page.getByRole('radio', { name: 'Enter endpoints and certificates' }).check();
     expect(await page.getByRole('combobox', { name: 'Store', exact: true }).inputValue()).toBe('main');
   });
 

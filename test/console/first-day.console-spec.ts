@@ -52,6 +52,16 @@ await describeWith(requirePrograms(), 'the first day with the console', (program
       .waitFor();
   };
 
+  it('leads with the command that joins a kubeadm cluster, whatever its name', async () => {
+    const page = await install.open();
+    await page.getByRole('link', { name: 'Add cluster' }).click();
+    await field(page, 'Name').fill("ann's $(cluster)");
+    expect(await page.getByLabel('Command', { exact: true }).innerText()).toMatch(
+      /^curl .* '[^']+\/v1\/join\/manifest\?cluster=ann%27s\+%24%28cluster%29' \| kubectl apply -f -$/,
+    );
+    expect(await findAccessibilityProblems(page)).toEqual([]);
+  });
+
   it('shows the key and the command for a cluster that backs itself up', async () => {
     const page = await install.open();
     await page.getByRole('link', { name: 'Add cluster' }).click();
@@ -71,6 +81,7 @@ await describeWith(requirePrograms(), 'the first day with the console', (program
     const page = await install.open();
     await page.getByText('No clusters yet').waitFor();
     await page.getByRole('link', { name: 'Add cluster' }).click();
+    await page.getByRole('radio', { name: 'Enter endpoints and certificates' }).check();
     await field(page, 'Name').fill('prod');
     await field(page, 'Endpoints').fill(etcd.endpoints.join('\n'));
     await field(page, 'CA certificate').fill(await readFile(etcd.certificates!.ca, 'utf8'));
@@ -103,6 +114,7 @@ await describeWith(requirePrograms(), 'the first day with the console', (program
   it('accepts certificates as people paste them, and shows each mistake beside its field', async () => {
     const page = await install.open();
     await page.getByRole('link', { name: 'Add cluster' }).click();
+    await page.getByRole('radio', { name: 'Enter endpoints and certificates' }).check();
     const [ca, cert, key] = await Promise.all(
       [etcd.certificates!.ca, etcd.clientCertificate!.cert, etcd.clientCertificate!.key].map((file) =>
         readFile(file, 'utf8'),

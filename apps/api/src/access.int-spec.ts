@@ -86,7 +86,7 @@ await describeWith(tools, 'access control of the API:', ([program]) => {
     }
   });
 
-  it.each(guarded.filter(({ role }) => role !== 'viewer'))(
+  it.each(guarded.filter(({ role }) => role !== 'viewer' && role !== 'join'))(
     '$method $path refuses every role that lacks the required one',
     async ({ role: needed, ...rest }) => {
       const route = { ...rest, role: needed };
@@ -99,7 +99,7 @@ await describeWith(tools, 'access control of the API:', ([program]) => {
     },
   );
 
-  it.each(guarded.filter(({ path }) => /\{(cluster|job|snapshot)\}/.test(path)))(
+  it.each(guarded.filter(({ role, path }) => role !== 'join' && /\{(cluster|job|snapshot)\}/.test(path)))(
     '$method $path refuses the clusters, jobs and snapshots of another team',
     async (route) => {
       const { status, code } = await ask(route, as(route.role === 'reader' ? 'red-reader' : 'red-admin'));

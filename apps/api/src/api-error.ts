@@ -69,6 +69,10 @@ export type ApiErrorCode =
   | 'audit.bad-period'
   /** The configuration has no webhook of that name. */
   | 'webhook.unknown'
+  /** The name belongs to a cluster other than the one that wants to join. */
+  | 'join.name-taken'
+  /** A restored copy of a cluster wants to replace the original, which may still run. */
+  | 'join.other-etcd'
   /** The Idempotency-Key was already used for a different request. */
   | 'idempotency.other-request'
   /** The first request with this Idempotency-Key is still being answered. */

@@ -8,6 +8,7 @@ import { CopiesModule } from './copies/copies.module.ts';
 import { EventsModule } from './events/events.module.ts';
 import { HttpModule } from './http/http.module.ts';
 import { InspectionModule } from './inspection/inspection.module.ts';
+import { JoinModule } from './join/join.module.ts';
 import { MaintenanceModule } from './maintenance/maintenance.module.ts';
 import { MonitoringModule } from './monitoring/monitoring.module.ts';
 import { ServiceInfoModule } from './pages/service-info.module.ts';
@@ -34,6 +35,7 @@ import { TicketsModule } from './tickets/tickets.module.ts';
     AuthModule,
     AuditModule,
     ClustersModule,
+    JoinModule,
     ProblemsModule,
     BackupsModule,
     WorkersModule,

@@ -26,6 +26,13 @@ const SAMPLES: ClusterRequest[] = [
     fullEverySeconds: 7200,
     attach: ['pki.yaml'],
     credentialsTag: 'first',
+    join: {
+      id: '0123456789abcdef0123456789abcdef',
+      member: 'cp1',
+      etcdClusterId: 'cdf818194e3a8c32',
+      digest: 'digest',
+      renewAt: '2030-01-01T00:00:00.000Z',
+    },
   },
   {
     name: 'source',

@@ -1,3 +1,4 @@
+import { newApiKey } from '@etcd-kloset/platform';
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { OPERATIONS } from './contract/route-table.ts';
 import { call, type OperationId, untilScanned } from './spec-support/call.ts';
@@ -16,6 +17,14 @@ import { startTestApi, type TestApi } from './spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from './spec-support/test-store.ts';
 
 const KEY = '/registry/configmaps/shop/web';
+const joinKey = newApiKey('fleet');
+const JOIN_KEY = {
+  name: 'fleet',
+  hash: joinKey.hash,
+  store: 'main',
+  allowedEndpoints: ['127.0.0.1:1'],
+  image: 'etcd-kloset',
+};
 /** The codes that a request must never get if it conforms to the document. */
 const MALFORMED = ['http.malformed', 'http.bad-parameter', 'http.bad-body', 'http.wrong-type'];
 
@@ -24,7 +33,7 @@ const MALFORMED = ['http.malformed', 'http.bad-parameter', 'http.bad-body', 'htt
  * letter, key, ticket, problem, provider or snapshot from an example exists.
  */
 const REFUSED =
-  'createCluster deleteCluster patchCluster putCluster acknowledgeProblem confirmIncidents retryJob retryCopy buildRestoreManifest downloadWithTicket pauseSchedule retryDeadLetter testWebhook beginOpenId beginSession finishOpenId'.split(
+  'createCluster deleteCluster patchCluster putCluster checkJoin joinCluster acknowledgeProblem confirmIncidents retryJob retryCopy buildRestoreManifest downloadWithTicket pauseSchedule retryDeadLetter testWebhook beginOpenId beginSession finishOpenId'.split(
     ' ',
   );
 
@@ -53,7 +62,11 @@ await describeWith(tools, 'requests generated from the OpenAPI document', ([prog
     api = await startTestApi({
       redisUrl: redis.url,
       stores: { main: store },
-      config: { clusters: { 'prod-1': cluster }, definitions: signing.definitions },
+      config: {
+        clusters: { 'prod-1': cluster },
+        definitions: signing.definitions,
+        api: { publicUrl: 'http://127.0.0.1', joinKeys: [JOIN_KEY] },
+      },
     });
     await untilScanned(api, 'main');
     const { body } = await call(api, 'requestBackup', 202, { params: { cluster: 'prod-1' } });
@@ -88,8 +101,9 @@ await describeWith(tools, 'requests generated from the OpenAPI document', ([prog
   ) {
     const route = OPERATIONS[operationId];
     const query = new URLSearchParams();
+    const apiKey = description.includes('`reader`') ? api.tokens.reader : api.tokens.admin;
     const headers: Record<string, string> = {
-      authorization: `Bearer ${description.includes('`reader`') ? api.tokens.reader : api.tokens.admin}`,
+      authorization: `Bearer ${route.role === 'join' ? joinKey.token : apiKey}`,
     };
     let address: string = route.path;
     for (const { name, in: place, required = false } of parameters) {

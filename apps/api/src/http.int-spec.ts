@@ -189,8 +189,8 @@ await describeWith(requireRedis(), 'over HTTP,', (program) => {
     });
 
     it('answers HEAD as GET, without a body', async () => {
-      // The OpenID Connect routes answer 404 without a provider, and the ticket route takes no API key.
-      const isThere = (path: string): boolean => !/\{|\/openid|\/ticket\//.test(path);
+      // The OpenID Connect routes answer 404 without a provider, and the ticket and join routes take no API key.
+      const isThere = (path: string): boolean => !/\{|\/openid|\/(ticket|join)\//.test(path);
       for (const { path } of ROUTES.filter(({ method, path }) => method === 'get' && isThere(path))) {
         const answer = await fetch(`${api.url}${path}`, {
           method: 'HEAD',

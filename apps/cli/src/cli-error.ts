@@ -67,6 +67,18 @@ type CliErrorCode =
   | 'write-back.not-agreed'
   /** The backup taken before the first write could not be verified. */
   | 'write-back.no-backup'
+  /** `join` runs on a host that is not a control-plane host of a kubeadm cluster with its own etcd. */
+  | 'join.unsupported-host'
+  /** `join` cannot reach the API of the services. */
+  | 'join.api-unreachable'
+  /** The API has refused the round of `join`, and the message gives its reason. */
+  | 'join.refused'
+  /** Other hosts of the cluster kept making the same change at the same time. */
+  | 'join.conflict'
+  /** `join` cannot maintain the service account for port-forwarding. */
+  | 'join.kubernetes'
+  /** The cluster is registered, but the services cannot reach it, or its host files could not be sent. */
+  | 'join.incomplete'
   /** Writing to standard output failed, for a reason other than a closed pipe. */
   | 'output.failed';
 

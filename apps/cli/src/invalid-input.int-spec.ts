@@ -63,7 +63,7 @@ describe('invalid input', () => {
     [
       'api-key --name a --role root',
       2,
-      '--role root is not one of: viewer, requester, reader, operator, admin',
+      '--role root is not one of: viewer, requester, reader, operator, admin, join',
     ],
     ['api-key --name a/b --role viewer', 2, '--name a/b is not a valid name: use up to 64 letters'],
     ['api-key --role viewer', 2, '--name is missing'],

@@ -8,6 +8,7 @@ import {
 import {
   draftSnapshot,
   type MakeSink,
+  parseJoinedHostFiles,
   readCollectedHostFiles,
   type SnapshotDraft,
 } from '@etcd-kloset/backup';
@@ -123,11 +124,13 @@ async function readClusterIntoDraft(
   const { config, job, log, metrics, redis, registry } = run;
   const logFields = { cluster: definition.name, store: definition.store };
   const { limits, secrets: secretsConfig } = config;
-  const { credentials, attachments } = await registry.readSecrets(definition);
+  const { credentials, attachments, hostFiles: joinedHostFiles } = await registry.readSecrets(definition);
   const warn = (sentence: string): void => log.warn(sentence);
   const hostFiles =
     definition.hostFiles === undefined
-      ? []
+      ? joinedHostFiles === undefined
+        ? []
+        : parseJoinedHostFiles(joinedHostFiles)
       : await readCollectedHostFiles(definition.hostFiles, ring, definition.name, warn);
   return await draftSnapshot({
     store,

@@ -43,6 +43,9 @@ so every template includes this first. Including it again changes nothing.
 {{- end }}
 {{- end }}
 {{- end }}
+{{- range $config.api.joinKeys }}
+{{- include "etcd-kloset.setDefault" (list . "image" (include "etcd-kloset.image" (dict "root" $ "service" "cli") | fromYaml).image) }}
+{{- end }}
 {{- if $values.kubeadm.enabled }}
 {{- include "etcd-kloset.setDefault" (list $config "clusters" dict) }}
 {{- /* `objective` is the former name of `rpo`, and replaces the chart's default. */}}

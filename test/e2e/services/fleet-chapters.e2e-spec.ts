@@ -25,7 +25,7 @@ import { PROGRAM } from '../support/command.ts';
 import { TestSystem } from '../support/services/test-system.ts';
 import { expectTranscript } from '../support/transcript.ts';
 
-const CLUSTERS_PAGE = 'docs/services/add-clusters.md';
+const CLUSTERS_PAGE = 'docs/reference/register-by-hand.md';
 const REQUESTS_PAGE = 'docs/services/request-backups.md';
 const WATCH_PAGE = 'docs/services/watch.md';
 const WORKSTATION_PAGE = 'docs/services/workstation.md';

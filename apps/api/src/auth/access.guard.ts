@@ -1,4 +1,4 @@
-import { authorize, type Principal, type Boot } from '@etcd-kloset/platform';
+import { authorize, type Principal, type Boot, type Role } from '@etcd-kloset/platform';
 import { type CanActivate, type ExecutionContext, Inject, Injectable } from '@nestjs/common';
 import { type NextFunction, type Request, type Response } from 'express';
 import { ApiError } from '../api-error.ts';
@@ -21,6 +21,15 @@ export class AccessGuard implements CanActivate {
     requestContext.route = route;
     if (route.role === 'public') {
       if (route.uncounted !== true) await this.rateLimits.chargeAddress(request);
+    } else if (route.role === 'join') {
+      requestContext.join = await this.auth.authenticateJoinKeyOrThrottle(request);
+      const { name } = requestContext.join.joinKey;
+      requestContext.principal = { name, role: [], clusters: undefined };
+      // A whole fleet shares the key, so one cluster must not use up the limit of the others.
+      await this.rateLimits.chargeCaller(
+        { name: `${name} ${request.ip ?? ''}` },
+        httpContext.getResponse<Response>(),
+      );
     } else {
       requestContext.principal = await this.auth.authenticateOrThrottle(request);
       await this.rateLimits.chargeCaller(requestContext.principal, httpContext.getResponse<Response>());
@@ -30,7 +39,7 @@ export class AccessGuard implements CanActivate {
   }
 }
 
-function requireAccess(principal: Principal, role: Exclude<Route['role'], 'public'>, route: Route): void {
+function requireAccess(principal: Principal, role: Role, route: Route): void {
   authorize(principal, role);
   if (route.unlimited === true && principal.clusters !== undefined) {
     throw new ApiError(

@@ -2,6 +2,7 @@ import { PlatformError, type Principal, BOOT, type Boot, hashApiKey } from '@etc
 import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type CookieOptions, type Response } from 'express';
 import { ApiError } from '../api-error.ts';
+import { type JoinCaller } from '../http/operation.ts';
 import { ApiKeysService } from './api-keys.service.ts';
 import { type OpenId, createOpenIdSignIn } from './openid.ts';
 import { RateLimitService } from './rate-limit.service.ts';
@@ -43,7 +44,7 @@ export class AuthService {
       if (session !== undefined) requireSameOrigin(request, this.#publicUrl);
       return session;
     }
-    const bearerToken = /^Bearer +([\x21-\x7e]+)$/i.exec(authorization)?.[1];
+    const bearerToken = readBearerToken(request);
     const principal = bearerToken === undefined ? undefined : this.apiKeys.authenticate(bearerToken);
     if (principal === undefined) throw unauthenticatedError(bearerToken === undefined ? NO_KEY : WRONG_KEY);
     return { principal };
@@ -74,6 +75,17 @@ export class AuthService {
     }
   }
 
+  /** Join keys are apart from the API keys, so that no other route and no session accepts one. */
+  async authenticateJoinKeyOrThrottle(request: Request): Promise<JoinCaller> {
+    const token = readBearerToken(request) ?? '';
+    const joinKey = this.apiKeys.findJoinKey(token);
+    if (joinKey !== undefined) return { joinKey, token };
+    await this.rateLimits.chargeAddress(request);
+    throw new PlatformError('auth.unauthenticated', 'The request has no known join key.', {
+      advice: 'Send a key from api.joinKeys of the configuration. An API key cannot join a cluster.',
+    });
+  }
+
   /** Starts a browser session. @throws PlatformError `auth.unauthenticated`; ApiError `auth.other-site` */
   async signInWithKey(
     apiKey: string,
@@ -91,6 +103,10 @@ export class AuthService {
     }
     return this.sessions.startSession({ hash: hashApiKey(trimmedApiKey) }, response, cookieOptions);
   }
+}
+
+function readBearerToken({ headers }: Request): string | undefined {
+  return /^Bearer +([\x21-\x7e]+)$/i.exec(headers.authorization ?? '')?.[1];
 }
 
 const WRONG_KEY = 'Unknown API key.';

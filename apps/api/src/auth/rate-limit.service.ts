@@ -37,7 +37,7 @@ export class RateLimitService {
   /**
    * Counts a request against its caller, and sets the `RateLimit-*` headers. @throws ApiError `http.too-many`
    */
-  async chargeCaller({ name }: Principal, response: Response): Promise<void> {
+  async chargeCaller({ name }: Pick<Principal, 'name'>, response: Response): Promise<void> {
     const { remainingPoints, msBeforeNext } = await this.#consumeForCaller(name);
     response.set({
       'RateLimit-Limit': String(this.#requestsPerMinute),

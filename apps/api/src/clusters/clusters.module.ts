@@ -15,6 +15,6 @@ import { ProblemsModule } from '../problems/problems.module.ts';
   imports: [ClusterAccessModule, InventoryModule, ProblemsModule, StoreIndexModule],
   controllers: [ClustersController, SchedulesController],
   providers: [ClustersService, ClusterViewService, ProbeService, ClusterTasks],
-  exports: [ClusterViewService],
+  exports: [ClustersService, ClusterViewService],
 })
 export class ClustersModule {}

@@ -94,11 +94,13 @@ export class ClustersService {
    * the `secretsFolder` of the key that saved it last.
    *
    * @param expectedVersion `new` if the cluster must not exist, or the version that it must still have
+   * @param hostFiles the encrypted host files from a join job
    */
   async save(
     principal: Principal,
     definition: ClusterRequest,
     expected: Expected,
+    hostFiles?: string,
   ): Promise<{ readonly view: ClusterView; readonly isNew: boolean }> {
     const { name, store } = definition;
     // A discovered cluster has the version 0, and no definition to replace.
@@ -134,9 +136,12 @@ export class ClustersService {
     // Expecting the version that was checked above detects a concurrent change.
     const { secretsFolder } = principal;
     const cluster = await this.redisMonitor.runIfAvailable(() =>
-      this.boot.registry.save(definition, expectedVersion ?? existingCluster?.version ?? 'new', {
-        secretsFolder,
-      }),
+      this.boot.registry.save(
+        definition,
+        expectedVersion ?? existingCluster?.version ?? 'new',
+        { secretsFolder },
+        hostFiles,
+      ),
     );
     noteUsedBackup({ cluster: name, store });
     noteAccess({ details: { cluster: describeDefinitionChange(existingCluster, cluster) } });
@@ -152,6 +157,19 @@ export class ClustersService {
    */
   async #requireAccessToExistingBackups(principal: Principal, cluster: string): Promise<void> {
     if (principal.clusters === undefined) return;
+    for (const snapshot of await this.findNewestSnapshotsOfName(cluster)) {
+      // Only the whole list has the labels of a cluster that has left the configuration file.
+      await this.clusterAccess.listAll();
+      const labels =
+        this.clusterAccess.getLabels(cluster) ?? (await findOwnerLabels(this.boot.stores, snapshot));
+      if (!maySeeCluster(principal, labels)) throw foreignBackupsError(cluster);
+    }
+  }
+
+  /** Finds the newest snapshot under a name in each store. @throws KlosetError if a store has never been scanned */
+  async findNewestSnapshotsOfName(
+    cluster: string,
+  ): Promise<{ store: string; cluster: string; id: string }[]> {
     const { storeIndex } = this;
     const [unscannedStore] = await retryAndListUnscannedStores(storeIndex, { cluster });
     if (unscannedStore !== undefined) throw unscannedStoreError(unscannedStore);
@@ -160,16 +178,10 @@ export class ClustersService {
       storeIndex.listStoreStates().map(({ name }) => storeIndex.updateCluster(name, cluster)),
       STORE_SCAN_TIMEOUT_MS,
     );
-    for (const state of storeIndex.listStoreStates()) {
+    return storeIndex.listStoreStates().flatMap((state) => {
       const { newest } = findNewestClusterSnapshots(state, cluster);
-      if (newest === undefined) continue;
-      // Only the whole list has the labels of a cluster that has left the configuration file.
-      await this.clusterAccess.listAll();
-      const labels =
-        this.clusterAccess.getLabels(cluster) ??
-        (await findOwnerLabels(this.boot.stores, { store: state.name, cluster, id: newest.id }));
-      if (!maySeeCluster(principal, labels)) throw foreignBackupsError(cluster);
-    }
+      return newest === undefined ? [] : { store: state.name, cluster, id: newest.id };
+    });
   }
 
   /** Applies a JSON merge patch to a cluster's definition. */

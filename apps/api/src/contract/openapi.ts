@@ -76,6 +76,7 @@ function toOperation(route: NamedRoute): ZodOpenApiOperationObject {
 
 function describeRequiredRole({ role, unlimited: needsAllClustersKey }: Route): string | undefined {
   if (role === 'public') return undefined;
+  if (role === 'join') return 'Needs a join key, and accepts no API key.';
   const roleRequirement = role === 'viewer' ? 'Any API key is sufficient.' : `Needs the role \`${role}\`.`;
   return needsAllClustersKey === true
     ? `${roleRequirement} Not for keys that are limited to some clusters.`

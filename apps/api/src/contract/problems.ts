@@ -29,6 +29,8 @@ const API_STATUSES = {
   'auth.no-group': 403,
   'openid.none': 404,
   'openid.unreachable': 503,
+  'join.name-taken': 409,
+  'join.other-etcd': 409,
   'job.not-found': 404,
   'problem.not-found': 404,
   'job.lost': 503,

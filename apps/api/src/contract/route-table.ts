@@ -4,6 +4,7 @@ import * as backups from './routes/backups.ts';
 import * as clusters from './routes/clusters.ts';
 import * as events from './routes/events.ts';
 import * as incidents from './routes/incidents.ts';
+import * as join from './routes/join.ts';
 import * as look from './routes/inspection.ts';
 import * as maintenance from './routes/maintenance.ts';
 import * as openProblems from './routes/open-problems.ts';
@@ -20,6 +21,7 @@ import * as workers from './routes/workers.ts';
 
 const ROUTE_MODULE_EXPORTS = {
   ...clusters,
+  ...join,
   ...openProblems,
   ...backups,
   ...workers,

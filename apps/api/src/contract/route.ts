@@ -41,8 +41,8 @@ export interface Route {
   readonly tag: string;
   readonly summary: string;
   readonly description?: string;
-  /** The minimum role. A `public` route needs no API key. */
-  readonly role: Role | 'public';
+  /** The minimum role. A `public` route needs no API key, and a `join` route accepts only a join key. */
+  readonly role: Role | 'public' | 'join';
   /** Required for a route that changes something or reveals data. See audit.interceptor.ts. */
   readonly audit?: AuditDeclaration;
   /** The route concerns all clusters, so it rejects API keys that are limited to some. */
@@ -100,7 +100,7 @@ export function listProblemCodes(route: Route): readonly ProblemCode[] {
   // Valid parameters can together exceed the limit for a request's URL and headers.
   if (route.query !== undefined) codes.add('http.headers-too-large');
   if (route.role !== 'public') codes.add('auth.unauthenticated');
-  if (route.role !== 'public' && route.role !== 'viewer') codes.add('auth.role-needed');
+  if (!['public', 'viewer', 'join'].includes(route.role)) codes.add('auth.role-needed');
   if (route.unlimited === true) codes.add('auth.limited');
   if (route.body !== undefined) {
     for (const code of ['http.bad-body', 'http.too-large', 'http.wrong-type', 'http.too-slow'] as const)

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { type IncomingMessage } from 'node:http';
-import { type Principal } from '@etcd-kloset/platform';
+import { type JoinKeyConfig, type Principal } from '@etcd-kloset/platform';
 import {
   applyDecorators,
   createParamDecorator,
@@ -12,12 +12,19 @@ import {
 import { type Request } from 'express';
 import { type Method, type Route } from '../contract/route.ts';
 
+export interface JoinCaller {
+  readonly joinKey: JoinKeyConfig;
+  readonly token: string;
+}
+
 /** State that belongs to one request. */
 interface RequestContext {
   /** The request id, which appears in the log, in problem responses and in `X-Request-Id`. */
   readonly id: string;
   /** The authenticated caller. The guard sets it. */
   principal?: Principal;
+  /** The join key of the caller, and its secret. The guard sets it for a `join` route. */
+  join?: JoinCaller;
   /** The matched route. The guard sets it. */
   route?: Route;
   /** The validated input. The interceptor sets it. */
@@ -80,6 +87,11 @@ export const Input = createParamDecorator(
 
 /** Injects the authenticated `Principal`. */
 export const Caller = createParamDecorator((_: unknown, context) => requirePrincipal(getRequest(context)));
+
+/** Injects the {@link JoinCaller} of a `join` route. */
+export const Joiner = createParamDecorator(
+  (_: unknown, context) => getRequestContext(getRequest(context)).join,
+);
 
 /** The response that a handler returns. The route table lists the allowed statuses. */
 export interface Answer<Body> {

@@ -239,6 +239,7 @@ export class ClusterEvidenceService {
           ...(followSeconds === undefined ? [] : (['change-log.lagging'] as const)),
         ],
       }),
+      joinConfirmedAt: cluster.join?.member === undefined ? undefined : record?.joinConfirmedAt,
       certificateExpiresAt: cluster.storedSecrets?.credentials?.certificateExpiresAt,
       certificateSource: findCertificateSource(cluster),
     };
@@ -317,7 +318,9 @@ function findCertificateSource({
   labels,
   hostFiles,
   storedSecrets,
+  join,
 }: RegisteredCluster): ClusterEvidence['certificateSource'] {
+  if (join?.member !== undefined) return 'join-job';
   // The Helm chart mounts the certificate of the host on which it collects the host files.
   if (storedSecrets?.credentials?.certificateExpiresAt === undefined)
     return hostFiles === undefined ? 'file' : 'host';

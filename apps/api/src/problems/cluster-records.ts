@@ -11,12 +11,15 @@ export interface ClusterRecord {
   readonly inheritedSnapshot: string | undefined;
   /** When the cluster was last seen to be suspended (RFC 3339). */
   readonly suspendedUntil: string | undefined;
+  /** When a join job last confirmed the cluster's connection and host files (RFC 3339). Default: `registeredAt`. */
+  readonly joinConfirmedAt: string;
 }
 
 const FIRST_SEEN = 'first-seen';
 const CONTINUOUS_SINCE = 'followed-since';
 const INHERITED = 'inherited-snapshots';
 const SUSPENDED_UNTIL = 'suspended-until';
+const JOIN_CONFIRMED = 'join-confirmed';
 
 /** Reads the clusters' records from Redis, in the same order. A time that is not recorded yet defaults to `now`. */
 export async function readClusterRecords(
@@ -26,9 +29,9 @@ export async function readClusterRecords(
 ): Promise<ClusterRecord[]> {
   if (names.length === 0) return [];
   const redisPipeline = client.pipeline();
-  for (const hashName of [FIRST_SEEN, CONTINUOUS_SINCE, INHERITED, SUSPENDED_UNTIL])
+  for (const hashName of [FIRST_SEEN, CONTINUOUS_SINCE, INHERITED, SUSPENDED_UNTIL, JOIN_CONFIRMED])
     redisPipeline.call('HMGET', [keys.schedule(prefix, hashName), ...names]);
-  const [firstSeenMs, continuousBackupSinceMs, inheritedSnapshotIds, suspendedUntilTimes] =
+  const [firstSeenMs, continuousBackupSinceMs, inheritedSnapshotIds, suspendedUntilTimes, joinConfirmedMs] =
     (await unwrapReplies(redisPipeline.exec())) as (string | null)[][];
   const toIsoTimeOrNow = (ms: string | null | undefined): string => new Date(Number(ms ?? now)).toISOString();
   return names.map((_, index) => ({
@@ -36,7 +39,12 @@ export async function readClusterRecords(
     continuousSince: toIsoTimeOrNow(continuousBackupSinceMs![index]),
     inheritedSnapshot: inheritedSnapshotIds![index] ?? undefined,
     suspendedUntil: suspendedUntilTimes![index] ?? undefined,
+    joinConfirmedAt: toIsoTimeOrNow(joinConfirmedMs![index] ?? firstSeenMs![index]),
   }));
+}
+
+export async function recordJoinConfirmation({ client, prefix }: RedisHandle, name: string): Promise<void> {
+  await orRedisError(client.hset(keys.schedule(prefix, JOIN_CONFIRMED), name, Date.now()));
 }
 
 /** Starts the first RPO period of a cluster, and discards the state of an earlier cluster with its name. */
@@ -46,7 +54,7 @@ export async function recordRegistration(
   inheritedSnapshot: string | undefined,
 ): Promise<void> {
   const redisPipeline = client.pipeline().hset(keys.schedule(prefix, FIRST_SEEN), name, Date.now());
-  for (const hashName of [CONTINUOUS_SINCE, INHERITED, SUSPENDED_UNTIL])
+  for (const hashName of [CONTINUOUS_SINCE, INHERITED, SUSPENDED_UNTIL, JOIN_CONFIRMED])
     redisPipeline.hdel(keys.schedule(prefix, hashName), name);
   if (inheritedSnapshot !== undefined)
     redisPipeline.hset(keys.schedule(prefix, INHERITED), name, inheritedSnapshot);

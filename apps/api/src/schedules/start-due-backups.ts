@@ -1,4 +1,4 @@
-import { hash } from 'node:crypto';
+import { hash, randomUUID } from 'node:crypto';
 import {
   type BackOff,
   backOffMs,
@@ -105,6 +105,17 @@ export async function startDueBackups(
       backup,
       repetitions: '0',
     });
+}
+
+/** Starts a backup now, which is repeated like a scheduled one until it succeeds. A restart of etcd therefore notifies nobody. */
+export async function startExtraScheduledBackup(
+  redis: RedisHandle,
+  queue: BackupsQueue,
+  cluster: Pick<ClusterDefinition, 'name' | 'store' | 'endpoints'>,
+): Promise<void> {
+  const request = { version: 1, request: randomUUID(), cluster: cluster.name, trigger: 'catch-up' } as const;
+  const { backup } = await assignRequestToBackup(redis, queue, cluster, request);
+  await saveScheduleState(redis, cluster.name, { backup, repetitions: '0' });
 }
 
 /** Queues a repetition of the last scheduled backup, with a growing pause, unless that backup has succeeded or was cancelled. */

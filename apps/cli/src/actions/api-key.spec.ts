@@ -4,6 +4,7 @@ import {
   createApiKeyAuthenticator,
   buildConfigurationFromObject,
   type ConfigurationInput,
+  hashApiKey,
 } from '@etcd-kloset/platform';
 import { runCommandLine } from '../run.ts';
 
@@ -34,6 +35,14 @@ async function outputs(...words: string[]): Promise<{ readonly text: string; rea
 }
 
 describe('api-key', () => {
+  it('prints the entry of a join key apart from those of the API keys', async () => {
+    const text = await output('--name', 'fleet', '--role', 'join');
+    const hash = hashApiKey(/ek_fleet_\S+/.exec(text)![0]);
+    expect(parse(text.slice(text.indexOf('\napi:')))).toEqual({
+      api: { joinKeys: [{ name: 'fleet', hash, store: 'main', allowedEndpoints: [] }] },
+    });
+  });
+
   it('prints a key, and a configuration entry that accepts it', async () => {
     const text = await output(
       '--name',

@@ -15,6 +15,12 @@ export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report
     throw new UsageError(
       '--key-prefix cannot limit an operator or an admin, who can download whole snapshots.',
     );
+  const isJoinKey = roles.includes('join');
+  if (isJoinKey && (roles.length > 1 || options.label.length > 0 || secretsFolder !== undefined))
+    throw new UsageError(
+      'A join key has no other role and no limits.',
+      'Give only --name and --role join. Set the labels of its clusters in its entry of api.joinKeys.',
+    );
   const roleOrRoles = roles.length === 1 ? roles[0]! : roles;
   const { token, hash } = newApiKey(name);
   if (roles.includes('admin') && options.label.length > 0 && secretsFolder === undefined) {
@@ -31,7 +37,7 @@ export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report
     [
       `The API key (it is not shown again):\n\n  ${token}\n`,
       'Add this entry to etcd-kloset.yaml:\n',
-      ...formatConfigEntry(name, roleOrRoles, hash, labels),
+      ...(isJoinKey ? formatJoinKeyEntry(name, hash) : formatConfigEntry(name, roleOrRoles, hash, labels)),
       ...Object.entries(optionalSettings).map(
         ([setting, settingValue]) => `      ${setting}: ${JSON.stringify(settingValue)}`,
       ),
@@ -39,6 +45,17 @@ export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report
   );
   return Promise.resolve(0);
 };
+
+function formatJoinKeyEntry(name: string, hash: string): string[] {
+  return [
+    'api:',
+    '  joinKeys:',
+    `    - name: ${JSON.stringify(name)}`,
+    `      hash: ${hash}`,
+    '      store: main',
+    '      allowedEndpoints: [] # the networks of the clusters, such as 10.20.0.0/16',
+  ];
+}
 
 /**
  * Formats the configuration entry as YAML. JSON strings are valid YAML, so `JSON.stringify` does the quoting.

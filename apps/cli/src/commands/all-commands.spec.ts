@@ -22,7 +22,7 @@ describe('the commands', () => {
       ['Main commands', 'setup status snapshots restore-points backup revert recover restore confirm drill'],
       ['Commands that inspect a backup', 'show ls get find export diff log'],
       ['Occasional commands', 'write-back import pin repair audit policy keys clusters services'],
-      ['Commands that setup and the services run for you', 'init follow copy check forget prune locks'],
+      ['Commands that setup and the services run for you', 'init join follow copy check forget prune locks'],
     ]);
   });
 

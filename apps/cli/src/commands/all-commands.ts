@@ -15,6 +15,7 @@ import { definitionsKey, definitionsSign } from './sign-cluster-definitions.ts';
 import { follow } from './follow.ts';
 import { forget, pin, prune, unpin } from './forget.ts';
 import { init } from './init.ts';
+import { join } from './join.ts';
 import { keysAdd, keysMaintenance, keysList, keysRemove, keysRotate, keysWriter } from './keys.ts';
 import { keysGenerate } from './keys-generate.ts';
 import { locksExtend, locksList } from './object-locks.ts';
@@ -61,6 +62,7 @@ export const helpSections: Readonly<Record<string, readonly CommandDefinition[]>
   ],
   'Commands that setup and the services run for you': [
     init,
+    join,
     follow,
     copy,
     check,

@@ -10,7 +10,7 @@ import {
 import { parseLabel } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
-const ROLES = ['viewer', 'requester', 'reader', 'operator', 'admin'] as const;
+const ROLES = ['viewer', 'requester', 'reader', 'operator', 'admin', 'join'] as const;
 
 /** Accepts the same names as the configuration of the services. */
 function parseApiKeyName(text: string): string {
@@ -39,7 +39,7 @@ export const apiKeyOptions = {
   role: asRequired(
     listOption(
       'ROLE',
-      'viewer lists clusters and backups; requester can also request backups; reader can also read keys in snapshots; operator is a viewer that can also back up and download; admin can also change clusters',
+      'viewer lists clusters and backups; requester can also request backups; reader can also read keys in snapshots; operator is a viewer that can also back up and download; admin can also change clusters; join only lets kubeadm clusters register themselves',
       createChoiceParser(ROLES),
       { completes: ROLES, commas: true },
     ),
@@ -68,6 +68,7 @@ This command needs neither a store nor running services.`,
   options: apiKeyOptions,
   examples: [
     { what: 'for an administrator', line: 'services api-key --name admin --role admin' },
+    { what: 'for clusters that join with the manifest', line: 'services api-key --name fleet --role join' },
     {
       what: 'for an on-call engineer who takes backups and restores objects',
       line: 'services api-key --name on-call --role operator --role reader --show-secrets',

@@ -24,7 +24,7 @@ const READING_COMMANDS = [
 ];
 
 /** The first three would store whichever etcd runs on this machine under the remembered name. */
-const EXCLUDED_COMMANDS = ['backup', 'follow', 'run-unit', 'restore-job', 'clusters add'];
+const EXCLUDED_COMMANDS = ['join', 'backup', 'follow', 'run-unit', 'restore-job', 'clusters add'];
 
 /** With one of these options, the command is not meant for all of the cluster's hosts. */
 const OTHER_HOST_OPTIONS = [

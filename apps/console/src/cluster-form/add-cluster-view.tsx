@@ -8,13 +8,14 @@ import { navigate } from '../ui/hash-location.ts';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult, Empty } from '../ui/query-result.tsx';
 import { ClusterForm } from './cluster-form.tsx';
+import { JoinCommand } from './join-command.tsx';
 import { SetupCommand } from './setup-command.tsx';
 
 export default function AddClusterView() {
   usePageTitle('Add cluster');
   const stores = useQuery(storesQuery);
   const isAdmin = useHasRole('admin');
-  const [backupSource, setBackupSource] = useState('services');
+  const [method, setMethod] = useState('join');
   return (
     <Stack gap="md">
       <Title order={1}>Add cluster</Title>
@@ -26,15 +27,16 @@ export default function AddClusterView() {
             <Empty title="No stores">Add a store to the configuration file of the services first.</Empty>
           ) : (
             <>
-              <Radio.Group label="Who takes the backups?" value={backupSource} onChange={setBackupSource}>
+              <Radio.Group label="How do you add the cluster?" value={method} onChange={setMethod}>
                 <Group mt="xs">
-                  <Radio value="services" label="The services, which connect to etcd" />
+                  <Radio value="join" label="Join a kubeadm cluster" />
+                  <Radio value="form" label="Enter endpoints and certificates" />
                   <Radio value="hosts" label="The cluster's own hosts" />
                 </Group>
               </Radio.Group>
-              {backupSource === 'hosts' ? (
-                <SetupCommand stores={allStores} />
-              ) : (
+              {method === 'join' && <JoinCommand />}
+              {method === 'hosts' && <SetupCommand stores={allStores} />}
+              {method === 'form' && (
                 <ClusterForm stores={allStores} onSaved={(name) => navigate(buildClusterPath(name))} />
               )}
             </>

@@ -41,6 +41,13 @@ export default function SettingsTab({ cluster }: { readonly cluster: Cluster }) 
   };
   return (
     <Stack gap="xl">
+      {cluster.join !== undefined && (
+        <Finding
+          tone="none"
+          title="Joined cluster"
+          message="The cluster's join job maintains its endpoints and credentials, so leave them as they are. It keeps your other changes."
+        />
+      )}
       {backsItselfUp(cluster) ? (
         <>
           <LabelsForm cluster={cluster} />

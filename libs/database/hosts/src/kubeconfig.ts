@@ -4,6 +4,7 @@ import { getField, asList, parseYaml, asString } from './yaml.ts';
 
 /** A server and the client certificate for it, in PEM. */
 export interface KubeCredentials {
+  readonly clusterName: string;
   readonly server: string;
   readonly ca: string;
   readonly cert: string;
@@ -39,5 +40,6 @@ export async function readKubeconfig(files: HostFiles, file: string): Promise<Ku
   const ca = await readPem(cluster, 'certificate-authority');
   const cert = await readPem(user, 'client-certificate');
   const key = await readPem(user, 'client-key');
-  return server && ca && cert && key ? { server, ca, cert, key } : undefined;
+  const clusterName = asString(getField(context, 'cluster')) ?? '';
+  return server && ca && cert && key ? { clusterName, server, ca, cert, key } : undefined;
 }

@@ -5,7 +5,15 @@ export { type SnapshotDraft } from './4-store/snapshot-draft.ts';
 export { commitDraft } from './5-commit/commit-draft.ts';
 export { confirmExistingSnapshot, requireRecordAndObjectsStored } from './5-commit/commit.ts';
 export { decodeDraft, encodeDraft } from './5-commit/draft-codec.ts';
-export { HostFileCollector, readCollectedHostFiles } from './attachments/collected-host-files.ts';
+export {
+  collectHostFiles,
+  type EncryptedHostFiles,
+  encryptedHostFilesSchema,
+  HostFileCollector,
+  MAX_JOINED_HOST_FILES_BYTES,
+  parseJoinedHostFiles,
+  readCollectedHostFiles,
+} from './attachments/collected-host-files.ts';
 export { backupCluster, requireProof } from './backup.ts';
 export { type BackupOptions, createBackupThreads, draftSnapshot, type MakeSink } from './draft-snapshot.ts';
 export { type ImportedFile, importFile, type ImportOptions, importSnapshot } from './import/import-file.ts';

@@ -660,6 +660,72 @@ export interface paths {
     patch?: never;
     trace?: never;
   };
+  '/v1/join/clusters/{cluster}': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    /**
+     * Register the calling cluster, or update its connection and its host files
+     * @description The API then tests the connection, and starts a backup.
+     *
+     *     Needs a join key, and accepts no API key.
+     */
+    put: operations['joinCluster'];
+    post?: never;
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/join/clusters/{cluster}/checks': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    put?: never;
+    /**
+     * Ask whether a host must update its cluster
+     * @description `etcd-kloset join` begins each round with this request.
+     *
+     *     Needs a join key, and accepts no API key.
+     */
+    post: operations['checkJoin'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/join/manifest': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    /**
+     * Get the Kubernetes manifest that joins a kubeadm cluster
+     * @description The manifest contains the join key in a Secret. Without `cluster`, it serves any number of clusters.
+     *
+     *     Needs a join key, and accepts no API key.
+     */
+    get: operations['readJoinManifest'];
+    put?: never;
+    post?: never;
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
   '/v1/problems': {
     parameters: {
       query?: never;
@@ -1726,6 +1792,21 @@ export interface components {
       followSeconds?: number;
       /** @description The interval between full snapshots. Backups in between are incremental. Default: every backup is full. */
       fullEverySeconds?: number;
+      /** @description Set for a cluster whose join job maintains its connection and its host files. To hand a definition over to a job, set only `id`. */
+      join?: {
+        /** @description The digest of what that host has sent. */
+        digest?: string;
+        etcdClusterId?: string;
+        /** @description Identifies the one cluster that may update this definition with a join key. */
+        id: string;
+        /** @description The etcd member whose host supplies the client certificate and the host files. */
+        member?: string;
+        /**
+         * Format: date-time
+         * @description When the job replaces `apiServerToken`.
+         */
+        renewAt?: string;
+      };
       /**
        * @example {
        *       "team": "payments"
@@ -1932,6 +2013,21 @@ export interface components {
       followSeconds?: number;
       /** @description The interval between full snapshots. Backups in between are incremental. Default: every backup is full. */
       fullEverySeconds?: number;
+      /** @description Set for a cluster whose join job maintains its connection and its host files. To hand a definition over to a job, set only `id`. */
+      join?: {
+        /** @description The digest of what that host has sent. */
+        digest?: string;
+        etcdClusterId?: string;
+        /** @description Identifies the one cluster that may update this definition with a join key. */
+        id: string;
+        /** @description The etcd member whose host supplies the client certificate and the host files. */
+        member?: string;
+        /**
+         * Format: date-time
+         * @description When the job replaces `apiServerToken`.
+         */
+        renewAt?: string;
+      };
       /**
        * @description Labels that are stored with each snapshot. An API key can be limited to clusters with certain labels.
        * @default {}
@@ -2096,6 +2192,7 @@ export interface components {
           | 'lock.expiring'
           | 'key.expiring'
           | 'host-files.missing'
+          | 'join.stopped'
           | 'schedule.too-slow'
           | 'retention.stopped'
           | 'change-log.gap'
@@ -2168,6 +2265,7 @@ export interface components {
           | 'lock.expiring'
           | 'key.expiring'
           | 'host-files.missing'
+          | 'join.stopped'
           | 'schedule.too-slow'
           | 'retention.stopped'
           | 'change-log.gap'
@@ -2218,6 +2316,7 @@ export interface components {
       endpoints?: unknown;
       followSeconds?: unknown;
       fullEverySeconds?: unknown;
+      join?: unknown;
       labels?: unknown;
       name?: unknown;
       objectiveSeconds?: unknown;
@@ -2338,6 +2437,21 @@ export interface components {
       followSeconds?: number;
       /** @description The interval between full snapshots. Backups in between are incremental. Default: every backup is full. */
       fullEverySeconds?: number;
+      /** @description Set for a cluster whose join job maintains its connection and its host files. To hand a definition over to a job, set only `id`. */
+      join?: {
+        /** @description The digest of what that host has sent. */
+        digest?: string;
+        etcdClusterId?: string;
+        /** @description Identifies the one cluster that may update this definition with a join key. */
+        id: string;
+        /** @description The etcd member whose host supplies the client certificate and the host files. */
+        member?: string;
+        /**
+         * Format: date-time
+         * @description When the job replaces `apiServerToken`.
+         */
+        renewAt?: string;
+      };
       /**
        * @description Labels that are stored with each snapshot. An API key can be limited to clusters with certain labels.
        * @default {}
@@ -5990,6 +6104,97 @@ export interface components {
       /** @description The cursor of the next page. */
       next?: string;
     };
+    JoinCheck: {
+      /** @description Changes whenever the credentials or the host files of this host change. */
+      digest?: string;
+      etcdClusterId: string;
+      /** @description The host cannot send its files. */
+      lacksHostFiles?: boolean;
+      /** @description The member on the host that sends the request. */
+      member: string;
+      /** @description The voting members of etcd. */
+      members: {
+        /**
+         * Format: etcd-endpoint
+         * @description host:port, http://host:port or https://host:port
+         */
+        endpoint: string;
+        name: string;
+      }[];
+      /** @description Proves which cluster sends the request. Its digest is `join.id` of the definition. */
+      secret: string;
+    };
+    JoinCheckResult: {
+      /** @description The public key of the store, with which the host encrypts its files. */
+      encryptionKey: {
+        clusterId: string;
+        epoch: number;
+        /** Format: base64 */
+        publicKey: string;
+        store: string;
+      };
+      /** @description Whether this host must send its credentials and files. It must not if another host supplies them, or if `digest` is the stored one. */
+      needsUpdate: boolean;
+      /** @description Why the services cannot back up the cluster. */
+      obstacle?: components['schemas']['Failure'];
+      portForward: boolean;
+    };
+    JoinUpdate: {
+      /** @description Required if the join key has `portForward`. */
+      apiServer?: {
+        ca: string;
+        /**
+         * Format: date-time
+         * @example 2026-11-24T19:31:45.123Z
+         */
+        renewAt: string;
+        token: string;
+        /**
+         * @description The URL of the API server.
+         * @example https://10.0.0.10:6443
+         */
+        url: string;
+      };
+      credentials: {
+        ca: string;
+        cert: string;
+        key: string;
+      };
+      /** @description Changes whenever the credentials or the host files of this host change. */
+      digest: string;
+      etcdClusterId: string;
+      /** @description Encrypted with `encryptionKey`. If they are omitted, the stored files are kept. */
+      hostFiles?: {
+        clusterId: string;
+        files: {
+          /** Format: base64 */
+          base64: string;
+          kubernetesVersion?: string;
+          linkTo?: string;
+          mode: number;
+          name: string;
+        }[];
+        store: string;
+      };
+      /** @description The member on the host that sends the request. */
+      member: string;
+      /** @description The voting members of etcd. */
+      members: {
+        /**
+         * Format: etcd-endpoint
+         * @description host:port, http://host:port or https://host:port
+         */
+        endpoint: string;
+        name: string;
+      }[];
+      /** @description Proves which cluster sends the request. Its digest is `join.id` of the definition. */
+      secret: string;
+    };
+    JoinUpdateResult: {
+      isNew: boolean;
+      /** @description Why the services cannot back up the cluster. */
+      obstacle?: components['schemas']['Failure'];
+    };
     KeeperOrder: {
       /**
        * @description `waiting`: the maintenance worker has not applied the change yet. The request expires after an hour.
@@ -6438,6 +6643,21 @@ export interface components {
       followSeconds?: number;
       /** @description The interval between full snapshots. Backups in between are incremental. Default: every backup is full. */
       fullEverySeconds?: number;
+      /** @description Set for a cluster whose join job maintains its connection and its host files. To hand a definition over to a job, set only `id`. */
+      join?: {
+        /** @description The digest of what that host has sent. */
+        digest?: string;
+        etcdClusterId?: string;
+        /** @description Identifies the one cluster that may update this definition with a join key. */
+        id: string;
+        /** @description The etcd member whose host supplies the client certificate and the host files. */
+        member?: string;
+        /**
+         * Format: date-time
+         * @description When the job replaces `apiServerToken`.
+         */
+        renewAt?: string;
+      };
       /**
        * @description Labels that are stored with each snapshot. An API key can be limited to clusters with certain labels.
        * @default {}
@@ -6599,6 +6819,7 @@ export interface components {
         | 'lock.expiring'
         | 'key.expiring'
         | 'host-files.missing'
+        | 'join.stopped'
         | 'schedule.too-slow'
         | 'retention.stopped'
         | 'change-log.gap'
@@ -11890,6 +12111,376 @@ export interface operations {
         };
       };
       /** @description Service unavailable: `service.stopping`, `job.lost`, `redis.unreachable`, `redis.full`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  joinCluster: {
+    parameters: {
+      query?: never;
+      header?: never;
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody: {
+      content: {
+        /**
+         * @example {
+         *       "secret": "5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f",
+         *       "etcdClusterId": "cdf818194e3a8c32",
+         *       "members": [
+         *         {
+         *           "name": "cp1",
+         *           "endpoint": "https://10.0.0.1:2379"
+         *         }
+         *       ],
+         *       "member": "cp1",
+         *       "digest": "c0ffee",
+         *       "credentials": {
+         *         "ca": "PEM",
+         *         "cert": "PEM",
+         *         "key": "PEM"
+         *       }
+         *     }
+         */
+        'application/json': components['schemas']['JoinUpdate'];
+      };
+    };
+    responses: {
+      /** @description The definition is stored. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['JoinUpdateResult'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request timeout: `http.too-slow`. */
+      408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `join.name-taken`, `join.other-etcd`, `cluster.exists`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Precondition failed: `cluster.conflict`. */
+      412: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request too large: `http.too-large`. */
+      413: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Unsupported media type: `http.wrong-type`. */
+      415: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `cluster.invalid`, `store.bad-definition`, `http.bad-body`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  checkJoin: {
+    parameters: {
+      query?: never;
+      header?: never;
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody: {
+      content: {
+        /**
+         * @example {
+         *       "secret": "5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f",
+         *       "etcdClusterId": "cdf818194e3a8c32",
+         *       "members": [
+         *         {
+         *           "name": "cp1",
+         *           "endpoint": "https://10.0.0.1:2379"
+         *         }
+         *       ],
+         *       "member": "cp1"
+         *     }
+         */
+        'application/json': components['schemas']['JoinCheck'];
+      };
+    };
+    responses: {
+      /** @description What the host must do. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['JoinCheckResult'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request timeout: `http.too-slow`. */
+      408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `join.name-taken`, `join.other-etcd`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request too large: `http.too-large`. */
+      413: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Unsupported media type: `http.wrong-type`. */
+      415: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `http.bad-body`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  readJoinManifest: {
+    parameters: {
+      query?: {
+        /** @description Default: the name that kubeadm has for the cluster. */
+        cluster?: string;
+      };
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description The manifest. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/yaml': string;
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request headers too large: `http.headers-too-large`. */
+      431: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`. */
       503: {
         headers: {
           /** @description Seconds. */

@@ -21,6 +21,7 @@ export {
   type ApiKeyConfig,
   type Configuration,
   type ControllerConfig,
+  type JoinKeyConfig,
   redactWebhookUrl,
   type StoreConfig,
   type WebhookConfig,
@@ -44,6 +45,7 @@ export {
   type CredentialField,
   MAX_ATTACHMENT_BYTES,
 } from './config/credentials-schema.ts';
+export { getInitialFieldsOfJoinKey } from './config/join-key.ts';
 export { listFields, unwrapField } from './config/schema-fields.ts';
 export { configurationJsonSchema } from './config/json-schema.ts';
 export { memoizeUntilInputChanges } from './config/live-configuration.ts';

@@ -123,6 +123,7 @@ export {
   decryptOwnerOnlyAttachment,
   decryptEtcdCredentials,
   encryptOwnerOnlyAttachment,
+  type OwnerPublicKey,
   encryptEtcdCredentials,
 } from './objects/encrypt-cluster-secrets.ts';
 export { type PlainRecord, parseSnapshotRecord, encryptRecord } from './objects/snapshot-record.ts';

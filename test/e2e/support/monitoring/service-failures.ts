@@ -1,6 +1,7 @@
 /* The rows of the table of failures that begin in the services. `status` knows nothing of them. */
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { requestBackup } from '@etcd-kloset/jobs';
+import { keys } from '@etcd-kloset/jobs/internal';
 import { type FailureRow } from './check-monitors.ts';
 import { HOUR_MS, type Installation, MINUTE_MS, WORKERS } from './installation.ts';
 
@@ -99,6 +100,20 @@ const ROWS: readonly FailureRow[] = [
         async () => (await site.readCluster()).status.health.status === 'healthy',
       );
     },
+  },
+  {
+    title: 'the join job of a cluster has stopped',
+    code: 'join.stopped',
+    prepare: (site) => site.configure((configuration) => (configuration.clusters = {})),
+    async cause(site) {
+      await register(site);
+      await site.backUp();
+      await site.call('PATCH', '/v1/clusters/prod', { join: { id: '0'.repeat(32), member: 'cp1' } });
+      const confirmedAt = site.clock.now() - 7 * HOUR_MS;
+      const { client, prefix } = site.system.redis;
+      await client.hset(keys.schedule(prefix, 'join-confirmed'), 'prod', confirmedAt);
+    },
+    remedy: (site) => site.call('PATCH', '/v1/clusters/prod', { join: null }),
   },
   {
     title: 'a nightly schedule has an RPO of two hours',

@@ -48,6 +48,7 @@ export interface CommandArguments {
   'services signing-key': readonly [];
   'services sign': readonly [];
   init: readonly [string?];
+  join: readonly [];
   follow: readonly [];
   copy: readonly [...string[]];
   check: readonly [];
@@ -217,6 +218,9 @@ export interface CommandOptions {
     & Flags<'classic' | 'json' | 'quiet'>
     & Values<'copyKeysFrom' | 'store' | 'retryTimeout' | 'asOf'>
     & Lists<'recipient' | 'passphraseFile' | 'generateIdentity'>;
+  'join':
+    & Flags<'json' | 'quiet'>
+    & Values<'cluster' | 'hostRoot' | 'api' | 'apiKeyFile'>;
   'follow':
     & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'cache' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'interval' | 'hashInterval' | 'attachPreset' | 'attachRoot' | 'proof' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>

@@ -26,7 +26,7 @@ export async function checkBackups(
     return { name, status: 'skipped', detail: 'with --as-of, new backups are not visible' };
   if (etcdClusterId === undefined)
     return { name, status: 'skipped', detail: 'etcd did not report its cluster id' };
-  let isBackedUpByChart = false;
+  let isBackedUpByServices = false;
   try {
     const { snapshots } = await listClusterObjects(cluster);
     for (const id of snapshots
@@ -34,9 +34,8 @@ export async function checkBackups(
       .slice(-NEWEST_SNAPSHOT_COUNT)
       .reverse()) {
       const { etcd, time, proof, attachments } = await readSummary(cluster, id);
-      // Only the Helm chart encrypts host files before it attaches them, so such an attachment shows that the chart
-      // made the backup.
-      isBackedUpByChart ||= attachments.some(
+      // Only the Helm chart and the join job encrypt host files before they are attached.
+      isBackedUpByServices ||= attachments.some(
         ({ wholePath, encrypted }) => wholePath === true && encrypted === true,
       );
       if (etcd.clusterId !== etcdClusterId || proof === 'mismatch') continue;
@@ -59,9 +58,9 @@ export async function checkBackups(
       detail,
       remedy: `Read the log of ${formatNameList(units)} (\`journalctl\`).`,
     };
-  if (isBackedUpByChart) {
+  if (isBackedUpByServices) {
     const remedy =
-      'The Helm chart resumes its backups when its pods run again. To confirm that, run `helm test etcd-kloset --namespace etcd-kloset --logs` with your release and namespace.';
+      'The services resume the backups by themselves once the join job, or the pods of the Helm chart, run again in this cluster. A joined cluster on new hosts can take ten minutes. Then repeat this check.';
     return { name, status: 'warning', detail, remedy };
   }
   return {

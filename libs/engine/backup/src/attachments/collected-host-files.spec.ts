@@ -57,6 +57,17 @@ describe('collected host files', () => {
     );
   });
 
+  it("show the API server's version, which the services cannot read from the encrypted manifest", async () => {
+    const name = 'etc/kubernetes/manifests/kube-apiserver.yaml';
+    const spec = {
+      containers: [{ name: 'kube-apiserver', image: 'registry.k8s.io/kube-apiserver:v1.34.3' }],
+    };
+    mkdirSync(path.join(root, path.dirname(name)));
+    writeFileSync(path.join(root, name), JSON.stringify({ apiVersion: 'v1', kind: 'Pod', spec }));
+    await collector.collectToEncryptedFile();
+    expect(await read()).toContainEqual(expect.objectContaining({ name, kubernetesVersion: '1.34.3' }));
+  });
+
   it('are encrypted again only after a change, so that snapshots share them', async () => {
     await collector.collectToEncryptedFile();
     const first = readFileSync(outputFile, 'utf8');

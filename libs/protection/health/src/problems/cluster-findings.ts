@@ -1,7 +1,7 @@
 /* The rules that detect the problems of one cluster. The rules for its snapshots are in backup-findings.ts. */
 import { formatTime } from '@etcd-kloset/errors';
 import { DEFAULT_MASS_DELETION_THRESHOLDS, OTHER_KEYS, SKEW_MS } from '@etcd-kloset/kloset';
-import { DAY_MS, formatDuration } from '@etcd-kloset/timing';
+import { DAY_MS, formatDuration, HOUR_MS } from '@etcd-kloset/timing';
 import { findBackupProblems } from './backup-findings.ts';
 import { findCertificateProblems } from './certificate-findings.ts';
 import {
@@ -23,6 +23,9 @@ import { findHoldProblems } from './hold-findings.ts';
 
 /** A mass deletion that no operator has acknowledged is reported for this long. */
 export const MASS_DELETION_OPEN_MS = DAY_MS;
+
+/** A join job may run only once an hour from cron, and another host takes over from a silent one after half of this time. */
+const JOIN_SILENCE_WARNING_MS = 6 * HOUR_MS;
 
 /** Within this time after a host's backup has failed, another host of the cluster has tried it too. */
 const TAKEOVER_MS = 15 * 60_000;
@@ -291,6 +294,20 @@ function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Find
   if (hostFilesProblem !== undefined)
     yield buildHostFilesFinding(hostFilesProblem, policy.hostCount !== undefined);
   else if (versionProblem !== undefined) yield versionProblem;
+  const { joinConfirmedAt } = cluster;
+  const isLongAgo = (time: string): boolean => +now - Date.parse(time) > JOIN_SILENCE_WARNING_MS;
+  // The job cannot run while its cluster is stopped.
+  if (
+    joinConfirmedAt !== undefined &&
+    policy.isSuspended !== true &&
+    [joinConfirmedAt, policy.resumedAt ?? joinConfirmedAt].every(isLongAgo)
+  )
+    yield {
+      code: 'join.stopped',
+      cause: `The cluster's join job has completed no round since ${formatTime(joinConfirmedAt)}, so its endpoints, credentials and host files may be out of date.`,
+      remedy:
+        'Read the log of the job in that cluster: `kubectl -n kube-system logs -l app.kubernetes.io/name=etcd-kloset-join --prefix`.',
+    };
   if (policy.scheduleWarning !== undefined)
     yield {
       code: 'schedule.too-slow',

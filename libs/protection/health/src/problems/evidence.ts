@@ -81,6 +81,8 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly certificateExpiresAt?: string | undefined;
   /** Default: `host`. */
   readonly certificateSource?: CertificateSource | undefined;
+  /** When the join job last confirmed the connection and the host files, if the cluster has such a job. */
+  readonly joinConfirmedAt?: string | undefined;
   readonly hostFilesProblem?: HostFilesProblem | undefined;
   readonly hostFileVersions?: VersionDifference | undefined;
 }

@@ -58,6 +58,6 @@ export function buildHostFilesFinding(problem: HostFilesProblem, isInstalledBySe
       'Take a backup on a control-plane host with `--attach-preset kubeadm` (or `k3s`, `rke2`, `openshift`). ' +
       (isInstalledBySetup
         ? 'If etcd has hosts of its own, also name the hosts of the API servers in `setup --ssh`.'
-        : 'If the Helm chart runs in this cluster, the log of its container host-files names the cause.'),
+        : 'If this cluster runs the join job or the Helm chart, the log of the container join or host-files names the cause.'),
   };
 }

@@ -161,6 +161,7 @@ export const PROBLEM_KINDS = {
   'lock.expiring': defineProblemKind('warning', 'Object locks expire', ['store.endangered']),
   'key.expiring': defineProblemKind('warning', 'Old key still in use', ['store.endangered']),
   'host-files.missing': defineProblemKind('warning', 'Host files are not backed up', []),
+  'join.stopped': defineProblemKind('warning', 'Join job does not report', []),
   'schedule.too-slow': defineProblemKind('warning', 'Schedule cannot meet the RPO', ['cluster.due']),
   'retention.stopped': defineProblemKind('warning', 'Incident holds restore points', ['retention.stopped']),
   'change-log.gap': defineProblemKind('warning', 'Gap in the change log', ['cluster.gap'], { settles: true }),

@@ -46,6 +46,7 @@ export function checkConsistency(
     ...checkDeprecatedNameConflicts(validSections),
     ...checkRequiredStoresExist(validSections, storeNames),
     ...checkDuplicateNames(validSections),
+    ...checkJoinKeys(validSections, storeNames),
     ...checkWebhooks(validSections),
     ...checkReaderRestrictions(validSections),
     ...checkOpenIdHasPublicUrl(validSections),
@@ -428,6 +429,28 @@ function checkReaderRestrictions({ api }: ValidSections): Finding[] {
         : [];
     }),
   );
+}
+
+function checkJoinKeys({ api }: ValidSections, stores: readonly string[]): Finding[] {
+  if (api === undefined) return [];
+  return api.joinKeys.flatMap(({ name, hash, store, image }, index) => {
+    const otherKeys = [...api.keys, ...api.joinKeys.slice(0, index)];
+    const messageBySetting = {
+      name: otherKeys.some((key) => key.name === name) && 'is already used by another key.',
+      hash: otherKeys.some((key) => key.hash === hash) && 'is also the hash of another key.',
+      store: !stores.includes(store) && describeUnknownStore(stores, store),
+      image: image === undefined && 'is missing: name the image of etcd-kloset that the clusters pull.',
+    };
+    const path = ['api', 'joinKeys', index];
+    return [
+      ...Object.entries(messageBySetting).flatMap(([setting, message]) =>
+        message === false ? [] : { path: [...path, setting], message },
+      ),
+      ...(api.publicUrl === undefined
+        ? [{ path, message: 'needs api.publicUrl, the address at which the clusters reach the API.' }]
+        : []),
+    ];
+  });
 }
 
 function checkOpenIdHasPublicUrl({ api }: ValidSections): Finding[] {

@@ -97,6 +97,7 @@ export type ListenConfig = File['api']['listen'];
 export type ControllerConfig = File['controller'];
 export type ApiConfig = File['api'];
 export type ApiKeyConfig = File['api']['keys'][number];
+export type JoinKeyConfig = File['api']['joinKeys'][number];
 export type WebhookConfig = File['webhooks'][number];
 
 /** The configuration as it may be logged: without passwords, tokens and hashes. */
@@ -109,6 +110,7 @@ export function redactConfigurationForLog(config: Configuration): Record<string,
     api: {
       ...config.api,
       keys: config.api.keys.map(({ hash: _hash, ...apiKeyWithoutHash }) => apiKeyWithoutHash),
+      joinKeys: config.api.joinKeys.map(({ hash: _hash, ...joinKeyWithoutHash }) => joinKeyWithoutHash),
     },
     // The path of a webhook URL is often its secret.
     webhooks: config.webhooks.map((webhook) => ({

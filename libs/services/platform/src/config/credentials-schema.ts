@@ -63,6 +63,7 @@ export const storedSecretsSchema = z.strictObject({
     })
     .optional(),
   attachments: z.array(z.strictObject({ name: attachmentName, size: z.number().int(), sha256 })),
+  hostFiles: z.strictObject({ sha256 }).optional(),
 });
 
 export type StoredSecrets = z.infer<typeof storedSecretsSchema>;

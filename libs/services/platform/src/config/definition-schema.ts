@@ -187,6 +187,27 @@ const credentialsTag = z.string().min(1).max(200).optional().meta({
     'Any text that identifies this version of the credentials and attachments. The API returns it to admins, so that a client can tell whether it must send the credentials again.',
 });
 
+const join = z
+  .strictObject({
+    id: z
+      .string()
+      .regex(/^[0-9a-f]{32}$/, 'is not the id that `etcd-kloset join` prints')
+      .meta({
+        description: 'Identifies the one cluster that may update this definition with a join key.',
+      }),
+    member: z.string().max(253).optional().meta({
+      description: 'The etcd member whose host supplies the client certificate and the host files.',
+    }),
+    etcdClusterId: z.string().max(16).optional(),
+    digest: z.string().max(64).optional().meta({ description: 'The digest of what that host has sent.' }),
+    renewAt: z.iso.datetime().optional().meta({ description: 'When the job replaces `apiServerToken`.' }),
+  })
+  .optional()
+  .meta({
+    description:
+      'Set for a cluster whose join job maintains its connection and its host files. To hand a definition over to a job, set only `id`.',
+  });
+
 /** A definition with its write-only credentials and attachments, as the API accepts it. */
 export const clusterRequestSchema = clusterDefinitionSchema.extend({
   endpoints,
@@ -195,6 +216,7 @@ export const clusterRequestSchema = clusterDefinitionSchema.extend({
   credentials: credentialsSchema.optional(),
   attachments: attachmentsSchema.optional(),
   credentialsTag,
+  join,
 });
 export type ClusterRequest = z.input<typeof clusterRequestSchema>;
 
@@ -209,6 +231,7 @@ export const storedDefinitionSchema = clusterDefinitionSchema.extend({
   portForward,
   storedSecrets: storedSecretsSchema.optional(),
   credentialsTag,
+  join,
 });
 export type StoredDefinitionInput = z.input<typeof storedDefinitionSchema>;
 export type StoredDefinition = z.output<typeof storedDefinitionSchema>;

@@ -65,6 +65,7 @@ export class LiveConfiguration {
     const mergedApiSettings = {
       ...previousSettings.api,
       keys: next.api.keys,
+      joinKeys: next.api.joinKeys,
       openid: openid && { ...openid, groups: nextOpenIdGroups ?? [] },
     };
     const nextSettings = { api: mergedApiSettings, clusters: next.clusters, webhooks: next.webhooks };

@@ -54,6 +54,7 @@ describe('a configuration', () => {
         publicUrl: undefined,
         trustedProxies: 0,
         keys: [],
+        joinKeys: [],
         openid: undefined,
         sessionLifetime: 43_200_000,
         rateLimit: { requestsPerMinute: 600, unauthenticatedPerMinute: 30 },

@@ -24,6 +24,8 @@ export interface RegisteredCluster extends ClusterDefinition {
 export interface ClusterSecrets {
   readonly credentials: Credentials;
   readonly attachments: readonly EncryptedAttachment[];
+  /** The encrypted host files from the cluster's join job, as JSON. */
+  readonly hostFiles?: string | undefined;
 }
 
 /** A problem with the definitions in a store. */
@@ -87,10 +89,16 @@ export interface ClusterRegistry {
    * @param definition checked here by `clusterRequestSchema`, and by the rules for definitions in stores. Stored
    *   credentials and attachments that it omits are kept
    * @param author the definition may only name files inside this author's secrets folder
+   * @param hostFiles replaces {@link ClusterSecrets.hostFiles}. Otherwise they are kept while the definition has `join`
    * @throws PlatformError `cluster.invalid`, `cluster.credentials-required`, `cluster.in-configuration`, `cluster.exists`, `cluster.conflict`,
    *   `cluster.unknown`, `cluster.other-store`, `store.unknown`, `definitions.no-key`; what opening the store throws
    */
-  save(definition: ClusterRequest, expected?: Expected, author?: Author): Promise<RegisteredCluster>;
+  save(
+    definition: ClusterRequest,
+    expected?: Expected,
+    author?: Author,
+    hostFiles?: string,
+  ): Promise<RegisteredCluster>;
   /** Removes a registered cluster's definition, and deletes none of its backups. @throws as {@link save} */
   remove(name: string, expected?: number): Promise<void>;
   /**

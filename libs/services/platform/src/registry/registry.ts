@@ -30,7 +30,7 @@ import { KnownDefinitions, OpenedDefinitions } from './verified-definitions.ts';
 import { readUnverifiedDefinition, readSecretsPayload } from './definition-envelope.ts';
 import { parseDefinition, parseDefinitionFromRequest } from './parse-definition.ts';
 import { splitDefinitionAndEncryptSecrets } from './separate-and-encrypt-credentials.ts';
-import { SecretsCipher } from './secrets-cipher.ts';
+import { extractHostFiles, SecretsCipher } from './secrets-cipher.ts';
 import { syncDefinitionsFromStore, readClusterEntry } from './sync-definitions.ts';
 
 /** An unreadable store is retried after this time. */
@@ -129,6 +129,7 @@ class Registry implements ClusterRegistry {
     return {
       credentials: cipher.decryptCredentials(cluster, encryptedSecretsPayload),
       attachments: cipher.extractAttachments(cluster, encryptedSecretsPayload),
+      hostFiles: extractHostFiles(cluster, encryptedSecretsPayload),
     };
   }
 
@@ -191,7 +192,12 @@ class Registry implements ClusterRegistry {
     );
   }
 
-  async save(input: ClusterRequest, expected?: Expected, author: Author = {}): Promise<RegisteredCluster> {
+  async save(
+    input: ClusterRequest,
+    expected?: Expected,
+    author: Author = {},
+    hostFiles?: string,
+  ): Promise<RegisteredCluster> {
     // Reject a cluster from the configuration file before validating the request, because such a cluster can have
     // settings that a request cannot, such as files outside the secrets folder.
     if (this.#findClusterInConfigFile(input.name) !== undefined)
@@ -212,7 +218,8 @@ class Registry implements ClusterRegistry {
       name,
       {
         author,
-        prepareDefinition: (replaced) => splitDefinitionAndEncryptSecrets(input, author, replaced, cipher),
+        prepareDefinition: (replaced) =>
+          splitDefinitionAndEncryptSecrets(input, author, replaced, cipher, hostFiles),
       },
       expected,
       this.#keys,

@@ -75,9 +75,11 @@ export class SecretsCipher {
     definition: ClusterDefinition,
     credentials: Credentials,
     attachments: readonly EncryptedAttachment[],
+    hostFiles?: string,
   ): { storedSecrets?: StoredSecrets; payload?: SecretsPayload } {
     const presentCredentialFields = CREDENTIAL_FIELDS.filter((field) => credentials[field] !== undefined);
-    if (presentCredentialFields.length === 0 && attachments.length === 0) return {};
+    if (presentCredentialFields.length === 0 && attachments.length === 0 && hostFiles === undefined)
+      return {};
     const ciphertextsByDigest: SecretsPayload = {};
     const addToPayload = (bytes: Uint8Array): string => {
       const digest = hash('sha256', bytes, 'hex');
@@ -90,6 +92,7 @@ export class SecretsCipher {
         size,
         sha256: addToPayload(encrypted),
       })),
+      ...(hostFiles !== undefined && { hostFiles: { sha256: addToPayload(Buffer.from(hostFiles)) } }),
     };
     if (presentCredentialFields.length > 0) {
       const { epoch } = this.#ring;
@@ -160,6 +163,12 @@ export class SecretsCipher {
       extraSecret,
     };
   }
+}
+
+/** The join job has encrypted each host file for the store's owner. @throws PlatformError `credentials.unreadable` */
+export function extractHostFiles(definition: ClusterDefinition, payload: SecretsPayload): string | undefined {
+  const hostFiles = definition.storedSecrets?.hostFiles;
+  return hostFiles && readVerifiedCiphertext(definition, payload, hostFiles.sha256).toString();
 }
 
 /**

@@ -10,7 +10,7 @@ import {
 } from './definition-envelope.ts';
 import { mergeCredentials } from './merge-credentials.ts';
 import { parseDefinition, parseDefinitionFromRequest } from './parse-definition.ts';
-import { type SecretsCipher } from './secrets-cipher.ts';
+import { extractHostFiles, type SecretsCipher } from './secrets-cipher.ts';
 
 /** Everything that is written to a store for one change of a cluster. */
 export interface PreparedDefinition {
@@ -30,6 +30,7 @@ export async function splitDefinitionAndEncryptSecrets(
   author: Author,
   previousEnvelope: unknown,
   cipher: SecretsCipher,
+  givenHostFiles?: string,
 ): Promise<PreparedDefinition> {
   const { credentials: givenCredentials, attachments: givenAttachments, ...plainFields } = request;
   const previousDefinition = tryParsePreviousDefinition(previousEnvelope);
@@ -46,10 +47,15 @@ export async function splitDefinitionAndEncryptSecrets(
     givenAttachments === undefined && previousDefinition !== undefined
       ? cipher.extractAttachments(previousDefinition, previousEncryptedSecrets)
       : cipher.encryptAttachments(definition, givenAttachments ?? []);
+  const hostFiles =
+    definition.join &&
+    (givenHostFiles ??
+      (previousDefinition && extractHostFiles(previousDefinition, previousEncryptedSecrets)));
   const { storedSecrets, payload } = cipher.buildEncryptedPayload(
     definition,
     credentials,
     encryptedAttachments,
+    hostFiles,
   );
   const definitionToSign = { ...plainFields, tls: plainFields.tls ?? (definition.tls && {}), storedSecrets };
   // Validate again, because some rules also involve the attachments that were kept from the previous definition.

@@ -58,12 +58,19 @@ function buildEncryptionParams({
  */
 const NOTICE = Buffer.from('This attachment is encrypted. Restore it with a newer release of etcd-kloset.\n');
 
+/** The part of a key ring that encrypts for the store's owner. It has no secret. */
+export type OwnerPublicKey = Pick<KeyRing, 'store' | 'epoch' | 'dataPublicKey'>;
+
 /**
  * Encrypts a file so that only the store's owner can read it. A worker can then attach it to snapshots without seeing it.
  *
  * @throws KlosetStoreError `key.needs-writer`
  */
-export function encryptOwnerOnlyAttachment(ring: KeyRing, cluster: string, bytes: Uint8Array): Uint8Array {
+export function encryptOwnerOnlyAttachment(
+  ring: OwnerPublicKey,
+  cluster: string,
+  bytes: Uint8Array,
+): Uint8Array {
   const chunkContext = { store: ring.store, cluster, epoch: ring.epoch };
   const payload = encodeBlocksPayload([{ number: 0, bytes }]);
   return Buffer.concat([

@@ -12,6 +12,7 @@ import {
   integerSchema,
   choiceOrListSchema,
 } from './scalars.ts';
+import { joinKeySettings } from './join-keys-schema.ts';
 import { listenSchema } from './services-schema.ts';
 
 export const entryNameSchema = () =>
@@ -66,6 +67,8 @@ const apiKey = z.strictObject({
   }).meta({ description: 'The hash that `etcd-kloset services api-key` prints.' }),
   ...limits,
 });
+
+const joinKey = z.strictObject({ name: apiKey.shape.name, hash: apiKey.shape.hash, ...joinKeySettings });
 
 const openid = z
   .strictObject({
@@ -142,6 +145,9 @@ export const apiSchema = z
       .prefault(0)
       .meta({ description: 'The number of proxies in front of the API whose `X-Forwarded-For` is trusted.' }),
     keys: z.array(apiKey).max(1000).default([]).meta({ description: 'API keys.' }),
+    joinKeys: z.array(joinKey).max(100).default([]).meta({
+      description: 'Keys with which kubeadm clusters register themselves. They can do nothing else.',
+    }),
     openid: openid.optional(),
     sessionLifetime: durationSchema('5m', '7d')
       .prefault('12h')

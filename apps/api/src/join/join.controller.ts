@@ -1,0 +1,40 @@
+import { BOOT, type Boot } from '@etcd-kloset/platform';
+import { Controller, Inject } from '@nestjs/common';
+import { type InputOf } from '../contract/route.ts';
+import * as routes from '../contract/routes/join.ts';
+import { type Answer, Input, type JoinCaller, Joiner, okResponse, Operation } from '../http/operation.ts';
+import { buildJoinManifest } from './join-manifest.ts';
+import { JoinService } from './join.service.ts';
+
+@Controller()
+export class JoinController {
+  @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(JoinService) private readonly join!: JoinService;
+
+  @Operation(routes.readJoinManifest)
+  readManifest(
+    @Input() { query }: InputOf<typeof routes.readJoinManifest>,
+    @Joiner() { joinKey, token }: JoinCaller,
+  ): Answer<string> {
+    const apiUrl = this.boot.config.api.publicUrl!;
+    return okResponse(buildJoinManifest({ joinKey, token, apiUrl, cluster: query.cluster }), {
+      'Content-Type': 'application/yaml',
+    });
+  }
+
+  @Operation(routes.checkJoin)
+  async check(
+    @Input() { params, body }: InputOf<typeof routes.checkJoin>,
+    @Joiner() { joinKey }: JoinCaller,
+  ): Promise<Answer<routes.JoinCheckResult>> {
+    return okResponse(await this.join.check(joinKey, params.cluster, body));
+  }
+
+  @Operation(routes.joinCluster)
+  async update(
+    @Input() { params, body }: InputOf<typeof routes.joinCluster>,
+    @Joiner() { joinKey }: JoinCaller,
+  ): Promise<Answer<routes.JoinUpdateResult>> {
+    return okResponse(await this.join.update(joinKey, params.cluster, body));
+  }
+}

@@ -1,0 +1,66 @@
+import { type Answered, ApiProblem, bodyOf, type components, createClient } from '@etcd-kloset/client';
+import { describeError } from '@etcd-kloset/errors';
+import { directFetch } from '@etcd-kloset/http';
+import { CliError } from '../cli-error.ts';
+import { HOW_TO_NAME } from './inspect-kubeadm-host.ts';
+
+type Schemas = components['schemas'];
+
+export interface JoinApi {
+  check(body: Schemas['JoinCheck']): Promise<Schemas['JoinCheckResult']>;
+  update(body: Schemas['JoinUpdate']): Promise<Schemas['JoinUpdateResult']>;
+}
+
+/** The API may test the old and the new connection to etcd before it answers. */
+const TIMEOUT_MS = 90_000;
+
+/** Its calls throw the CliError `join.conflict`, `join.refused` or `join.api-unreachable`. */
+export function connectJoinApi(url: string, key: string, cluster: string, signal: AbortSignal): JoinApi {
+  const client = createClient({
+    url,
+    key,
+    fetch: (request) => directFetch(request, AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])),
+  });
+  const params = { path: { cluster } };
+  const readAnswer = <Body>(call: Promise<Answered<Body>>): Promise<NonNullable<Body>> =>
+    bodyOf(call).catch((error: unknown) => {
+      signal.throwIfAborted();
+      throw toJoinError(url, error);
+    });
+  return {
+    check: (body) => readAnswer(client.POST('/v1/join/clusters/{cluster}/checks', { params, body })),
+    update: (body) => readAnswer(client.PUT('/v1/join/clusters/{cluster}', { params, body })),
+  };
+}
+
+const ADVICE_BY_CODE: Readonly<Record<string, string>> = {
+  'cluster.invalid':
+    "Ask an administrator of the services to compare the join key's settings with this cluster's addresses.",
+};
+
+function toJoinError(url: string, error: unknown): CliError {
+  if (!(error instanceof ApiProblem) || error.code === undefined) {
+    const reason = error instanceof TypeError && error.cause !== undefined ? error.cause : error;
+    return new CliError(
+      'join.api-unreachable',
+      `The API at ${url} does not answer: ${describeError(reason)}`,
+      {
+        advice:
+          'Check that this host reaches that address. For a private CA, set `ca` of the join key, or SSL_CERT_FILE.',
+        cause: error,
+      },
+    );
+  }
+  const { code, message, advice = '' } = error;
+  return new CliError(
+    ['cluster.exists', 'cluster.conflict'].includes(code) ? 'join.conflict' : 'join.refused',
+    message,
+    {
+      advice:
+        code === 'join.name-taken'
+          ? `${advice} Otherwise choose another name. ${HOW_TO_NAME}`
+          : (ADVICE_BY_CODE[code] ?? error.advice),
+      context: { code },
+    },
+  );
+}

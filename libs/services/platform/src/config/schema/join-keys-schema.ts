@@ -1,0 +1,63 @@
+import * as z from 'zod';
+import { clusterDefinitionSchema, endpointPatternSchema } from '../definition-schema.ts';
+import { deriveSettings } from './derived-settings.ts';
+import { buildDurationSchemas } from './policy-settings-schema.ts';
+import { booleanSchema, textSchema } from './scalars.ts';
+
+/** The fields of a definition that a join key sets under their usual names. */
+export const joinedFieldsSchema = clusterDefinitionSchema.pick({
+  schedule: true,
+  followSeconds: true,
+  fullEverySeconds: true,
+  labels: true,
+});
+
+const derivedSettings = deriveSettings(joinedFieldsSchema);
+
+/** What a join key decides about the clusters that join with it, and about the job that runs in them. */
+export const joinKeySettings = {
+  store: z.string().meta({ description: 'The name of the store that the backups go to.' }),
+  allowedEndpoints: z
+    .array(endpointPatternSchema)
+    .min(1)
+    .max(200)
+    .meta({
+      description:
+        'The only addresses that the services connect to for these clusters: host names with `*`, IP addresses and CIDR ranges, each with an optional `:PORT`.',
+      examples: [['10.20.0.0/16:6443']],
+    }),
+  portForward: booleanSchema().prefault(false).meta({
+    description: 'Reaches etcd through the API server of each cluster, so that port 2379 can stay closed.',
+  }),
+  ...derivedSettings,
+  schedule: derivedSettings.schedule
+    .unwrap()
+    .prefault({ cron: '17 * * * *', jitter: '30m' })
+    .meta({ description: 'The backup schedule. Default: hourly, spread over half an hour.' }),
+  fullEvery: derivedSettings.fullEvery.unwrap().prefault('1d').meta({
+    description: 'The interval between full snapshots. Backups in between are incremental.',
+  }),
+  rpo: buildDurationSchemas('cluster').rpo,
+  image: textSchema({ pattern: /^[\w][\w./:@-]*$/, patternMessage: 'is not the name of an image' })
+    .optional()
+    .meta({
+      description: 'The image of the join job. It is required, but the Helm chart sets it to its own image.',
+      examples: ['registry.example.net/etcd-kloset:VERSION'],
+    }),
+  ca: z
+    .string()
+    .regex(/-----BEGIN CERTIFICATE-----/, 'is not a certificate in PEM form')
+    .optional()
+    .meta({
+      description:
+        'The certificate of a private CA with which the join job verifies `api.publicUrl`, in PEM form.',
+    }),
+  hostFolders: z
+    .array(textSchema({ pattern: /^(\/[^/]+)+$/, patternMessage: 'is not an absolute path' }))
+    .max(20)
+    .default([])
+    .meta({
+      description:
+        'Further folders with files that a static pod reads. The join job always mounts `/etc` and `/var/lib/kubelet`.',
+    }),
+};

@@ -1,0 +1,383 @@
+/* Runs `etcd-kloset join` on the hosts of real etcd clusters, against the real services. Each test continues the one before. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { bodyOf, type KlosetClient } from '@etcd-kloset/client';
+import { keys } from '@etcd-kloset/jobs/internal';
+import { newApiKey } from '@etcd-kloset/platform';
+import { describeWith, EtcdCluster, requireRedis, run, temporaryFolder } from '@etcd-kloset/testing';
+import { HOUR_MS, MINUTE_MS, pollUntil } from '@etcd-kloset/timing';
+import { listShellBlocks, text } from '../../shipping/support/repository.ts';
+import { type CommandResult, runCommand, runJson } from '../support/command.ts';
+import { CA_KEY_TEXT, generateServiceAccountKey, KubeadmHost } from '../support/hosts/kubeadm-host.ts';
+import { clientOf } from '../support/services/api-calls.ts';
+import { storeArguments } from '../support/services/test-store.ts';
+import { TestSystem } from '../support/services/test-system.ts';
+
+interface Snapshot {
+  readonly snapshot: string;
+  readonly attachments: readonly Record<string, unknown>[];
+}
+
+const folder = temporaryFolder();
+const [fleetKey, narrowKey] = [newApiKey('fleet'), newApiKey('narrow')];
+const serviceAccountKey = generateServiceAccountKey();
+const params = { path: { cluster: 'prod' } };
+
+await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisServer) => {
+  let etcd: EtcdCluster;
+  let otherEtcd: EtcdCluster;
+  let system: TestSystem;
+  let api: KlosetClient;
+  let hosts: KubeadmHost[];
+  /** A host of another cluster. */
+  let stranger: KubeadmHost;
+
+  const join = (host: KubeadmHost, cluster?: string, key = fleetKey.token): Promise<CommandResult> =>
+    runCommand(['join', '--host-root', host.root, ...(cluster === undefined ? [] : ['--cluster', cluster])], {
+      ETCD_KLOSET_API: system.apiUrl,
+      ETCD_KLOSET_API_KEY: key,
+    });
+  const expectRound = async (host: KubeadmHost, sentence: string, cluster?: string): Promise<void> =>
+    expect(await join(host, cluster)).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(sentence) as string,
+    });
+  const expectRefusal = async (round: Promise<CommandResult>, reason: string): Promise<string> => {
+    const { code, stderr } = await round;
+    expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining(reason) as string });
+    return stderr;
+  };
+  const readCluster = (cluster = 'prod') =>
+    bodyOf(api.GET('/v1/clusters/{cluster}', { params: { path: { cluster } } }));
+  const inStore = (cluster = 'prod'): string[] => [
+    ...storeArguments(system.stores['main']!),
+    '--cluster',
+    cluster,
+  ];
+  const pretendSilence = (ms: number): Promise<number> =>
+    system.redis.client.hset(keys.schedule(system.redis.prefix, 'join-confirmed'), 'prod', Date.now() - ms);
+  const listWarnings = async (): Promise<string[]> =>
+    (await readCluster()).status.health.warnings.map(({ code }) => code);
+
+  /** Waits for the backup that a change has started, and restores its host files. */
+  async function restoreNextHostFiles(change: () => Promise<void>): Promise<string> {
+    const before = (await api.GET('/v1/clusters/{cluster}', { params })).data?.status.newest?.id;
+    await change();
+    await pollUntil(async () => {
+      const { newest, running } = (await readCluster()).status;
+      return running === undefined && newest !== undefined && newest.id !== before;
+    });
+    const target = path.join(folder, `restored-${before ?? 'first'}`);
+    await runJson(['restore', 'latest', ...inStore(), '--output', `${target}.db`, '--attachments', target]);
+    return target;
+  }
+
+  beforeAll(async () => {
+    const common = { store: 'main', image: 'etcd-kloset' };
+    const joinKeys = [
+      {
+        ...common,
+        name: 'fleet',
+        hash: fleetKey.hash,
+        allowedEndpoints: ['127.0.0.1'],
+        schedule: { cron: '0 0 1 1 *' },
+        rpo: '366d',
+        labels: { team: 'shop' },
+      },
+      { ...common, name: 'narrow', hash: narrowKey.hash, allowedEndpoints: ['127.0.0.1:1'] },
+    ];
+    const configuration = {
+      api: { publicUrl: 'https://backups.example.net', joinKeys },
+      clusters: { configured: { store: 'main' } },
+    };
+    [etcd, otherEtcd, system] = await Promise.all([
+      EtcdCluster.start({ tls: 'mutual', members: 2 }),
+      EtcdCluster.start({ tls: 'mutual' }),
+      TestSystem.start({
+        redisServer,
+        stores: ['main'],
+        places: { main: { url: path.join(folder, 'store'), configuration: { identityFile: undefined } } },
+        configuration,
+      }),
+    ]);
+    await etcd.etcdctl(['put', 'order', 'paid']);
+    await system.runAll(['api', 'snapshot-worker', 'chunk-worker', 'storage-writer']);
+    api = clientOf(system);
+    hosts = etcd.members.map(
+      (member) =>
+        new KubeadmHost(path.join(folder, member.name), {
+          etcd,
+          member,
+          serviceAccountKey,
+          clusterName: 'prod',
+        }),
+    );
+    stranger = new KubeadmHost(path.join(folder, 'stranger'), {
+      etcd: otherEtcd,
+      member: otherEtcd.members[0]!,
+      serviceAccountKey: generateServiceAccountKey(),
+    });
+  });
+  afterAll(async () => {
+    await system.stop();
+    await Promise.all([etcd.stop(), otherEtcd.stop()]);
+  });
+
+  it("joins under kubeadm's name with the key's settings, and is backed up with the files of the preset", async () => {
+    const restored = await restoreNextHostFiles(() => expectRound(hosts[0]!, 'The cluster prod has joined.'));
+    expect(await readCluster()).toMatchObject({
+      endpoints: etcd.endpoints.toSorted(),
+      allowedEndpoints: ['127.0.0.1'],
+      schedule: { cron: '0 0 1 1 *' },
+      objectiveSeconds: 366 * 86_400,
+      fullEverySeconds: 86_400,
+      labels: { team: 'shop' },
+      status: { newest: { proof: 'proven' } },
+    });
+    expect(readFileSync(path.join(restored, 'etc/kubernetes/pki/ca.key'), 'utf8')).toBe(CA_KEY_TEXT);
+
+    await runJson([
+      'backup',
+      ...inStore('by-preset'),
+      '--attach-preset',
+      'kubeadm',
+      '--attach-root',
+      hosts[0]!.root,
+    ]);
+    const byPreset = path.join(folder, 'by-preset');
+    await runJson([
+      'restore',
+      'latest',
+      ...inStore('by-preset'),
+      '--output',
+      `${byPreset}.db`,
+      '--attachments',
+      byPreset,
+    ]);
+    await run('diff', ['-r', restored, byPreset]);
+    const describeFiles = async (cluster: string): Promise<unknown[]> =>
+      (await runJson<Snapshot>(['show', 'latest', ...inStore(cluster)])).attachments.map(({ name, mode }) => [
+        name,
+        mode,
+      ]);
+    expect(await describeFiles('prod')).toEqual(await describeFiles('by-preset'));
+  });
+
+  it('writes nothing to the store in rounds that find nothing new, whichever host runs them', async () => {
+    const listDecisions = (): string[] =>
+      readdirSync(system.stores['main']!.folder, { recursive: true, encoding: 'utf8' })
+        .filter((name) => !name.includes('monitoring'))
+        .sort();
+    const { version } = await readCluster();
+    const before = listDecisions();
+    for (const host of [...hosts, ...hosts]) await expectRound(host, 'is up to date');
+    expect(listDecisions()).toEqual(before);
+    expect(await readCluster()).toMatchObject({ version });
+  });
+
+  it("sends a renewed certificate and an upgrade's manifests, and keeps the administrator's changes", async () => {
+    const changes = { labels: { team: 'search' }, objectiveSeconds: 365 * 86_400 };
+    await bodyOf(api.PATCH('/v1/clusters/{cluster}', { params, body: changes }));
+    await expectRound(hosts[0]!, 'is up to date');
+    const renewed = await etcd.certificates!.client('renewed');
+    hosts[0]!.setClientCertificate(renewed);
+    hosts[0]!.setKubernetesVersion('v1.34.3');
+    const restored = await restoreNextHostFiles(() => expectRound(hosts[0]!, 'was updated'));
+    expect(
+      readFileSync(path.join(restored, 'etc/kubernetes/manifests/kube-apiserver.yaml'), 'utf8'),
+    ).toContain('v1.34.3');
+    const { stdout } = await run('openssl', ['x509', '-in', renewed.cert, '-noout', '-enddate']);
+    const certificateExpiresAt = new Date(stdout.split('=')[1]!).toISOString();
+    expect(await readCluster()).toMatchObject({ ...changes, storedCredentials: { certificateExpiresAt } });
+  });
+
+  it('keeps the stored host files, and fails, while a file of the API server is missing', async () => {
+    hosts[0]!.setKubernetesVersion('v1.34.3', '--encryption-provider-config=/etc/kubernetes/pki/keys.yaml');
+    const kept = await restoreNextHostFiles(async () => {
+      await expectRefusal(join(hosts[0]!), 'was updated, except for its host files');
+    });
+    expect(existsSync(path.join(kept, 'etc/kubernetes/pki/ca.key'))).toBe(true);
+    await pretendSilence(7 * HOUR_MS);
+    await expectRefusal(join(hosts[0]!), 'keys.yaml');
+    expect(await listWarnings()).toContain('join.stopped');
+  });
+
+  it('lets another host take over from one that does not report, which ends the warning', async () => {
+    await restoreNextHostFiles(() => expectRound(hosts[1]!, 'was updated'));
+    expect(await readCluster()).toMatchObject({ join: { member: etcd.members[1]!.name } });
+    expect(await listWarnings()).not.toContain('join.stopped');
+    hosts[0]!.write('/etc/kubernetes/pki/keys.yaml', '{}');
+    await expectRound(hosts[0]!, 'is up to date');
+  });
+
+  it('follows the members while a host is replaced, also when it is suspended', async () => {
+    await bodyOf(api.PATCH('/v1/clusters/{cluster}', { params, body: { suspended: true } }));
+    const [oldMember, keptMember] = etcd.members;
+    const member = await pollUntil(() => etcd.addLearner().catch(() => undefined), { intervalMs: 1000 });
+    const newHost = new KubeadmHost(path.join(folder, member.name), {
+      etcd,
+      member,
+      serviceAccountKey,
+      clusterName: 'prod',
+    });
+    await expectRound(hosts[1]!, 'is up to date');
+    const changeMember = async (change: string, name: string): Promise<void> => {
+      const { stdout: list } = await etcd.etcdctl(['member', 'list'], { member: 1 });
+      const id = new RegExp(`^(\\w+), started, ${name},`, 'm').exec(list)![1]!;
+      await pollUntil(
+        () =>
+          etcd.etcdctl(['member', change, id], { member: 1 }).then(
+            () => true,
+            () => false,
+          ),
+        { intervalMs: 500 },
+      );
+    };
+    await changeMember('promote', member.name);
+    await expectRound(newHost, 'was updated');
+    await changeMember('remove', oldMember!.name);
+    await expectRound(hosts[1]!, 'was updated');
+    await expectRound(newHost, 'is up to date');
+    expect(await readCluster()).toMatchObject({
+      endpoints: [keptMember!.endpoint, member.endpoint].sort(),
+      suspended: true,
+    });
+    await bodyOf(api.PATCH('/v1/clusters/{cluster}', { params, body: { suspended: null } }));
+  });
+
+  it("refuses kubeadm's default name, and says how to give one", async () => {
+    const { code, stderr } = await join(stranger);
+    expect({ code, stderr }).toEqual({
+      code: 2,
+      stderr: expect.stringContaining('create configmap etcd-kloset-cluster') as string,
+    });
+  });
+
+  it('gives another cluster no name that exists, is configured, has backups or is retired', async () => {
+    await bodyOf(api.POST('/v1/clusters', { body: { name: 'retired', store: 'main' } }));
+    await bodyOf(api.DELETE('/v1/clusters/{cluster}', { params: { path: { cluster: 'retired' } } }));
+    const before = await readCluster();
+    for (const name of ['prod', 'configured', 'by-preset', 'retired']) {
+      await expectRefusal(join(stranger, name), 'belongs to another cluster');
+      // The job of a compromised cluster need not ask first.
+      const credentials = { ca: 'PEM', cert: 'PEM', key: 'PEM' };
+      const members = [{ name: 'a', endpoint: otherEtcd.endpoints[0]! }];
+      const { error } = await clientOf({ ...system, apiKey: fleetKey.token }).PUT(
+        '/v1/join/clusters/{cluster}',
+        {
+          params: { path: { cluster: name } },
+          body: {
+            secret: before.join!.id.repeat(2),
+            etcdClusterId: '1',
+            members,
+            member: 'a',
+            digest: 'a',
+            credentials,
+          },
+        },
+      );
+      expect(error).toMatchObject({ code: 'join.name-taken' });
+    }
+    expect(await readCluster()).toMatchObject({ version: before.version });
+  });
+
+  it("refuses endpoints outside the key's networks, and an API key in place of a join key", async () => {
+    await expectRefusal(join(stranger, 'outside', narrowKey.token), 'matches no pattern of allowedEndpoints');
+    await expectRefusal(join(stranger, 'outside', system.apiKey), 'no known join key');
+    await expect(readCluster('outside')).rejects.toMatchObject({ code: 'cluster.unknown' });
+  });
+
+  it('opens no other route and no session to a join key', async () => {
+    const { paths } = (await (await fetch(`${system.apiUrl}/openapi.json`)).json()) as {
+      paths: Record<string, Record<string, { security?: unknown }>>;
+    };
+    const acceptedRoutes: string[] = [];
+    for (const [route, operations] of Object.entries(paths))
+      for (const [method] of Object.entries(operations).filter(
+        ([, { security }]) => security === undefined,
+      )) {
+        const { status } = await fetch(system.apiUrl + route.replaceAll(/\{\w+\}/g, 'prod'), {
+          method: method.toUpperCase(),
+          headers: { authorization: `Bearer ${fleetKey.token}` },
+        });
+        if (status !== 401) acceptedRoutes.push(route);
+      }
+    expect(acceptedRoutes.sort()).toEqual([
+      '/v1/join/clusters/{cluster}',
+      '/v1/join/clusters/{cluster}/checks',
+      '/v1/join/manifest',
+    ]);
+    const { response } = await api.POST('/v1/session', { body: { key: fleetKey.token } });
+    expect(response.status).toBe(401);
+  });
+
+  it('fails in every round while the services cannot back up a new cluster', async () => {
+    await otherEtcd.etcdctl(['user', 'add', 'root:secret']);
+    await otherEtcd.etcdctl(['user', 'grant-role', 'root', 'root']);
+    await otherEtcd.etcdctl(['user', 'add', 'reader:secret']);
+    await otherEtcd.etcdctl(['role', 'add', 'reader']);
+    await otherEtcd.etcdctl(['role', 'grant-permission', 'reader', 'read', '--prefix', '']);
+    await otherEtcd.etcdctl(['user', 'grant-role', 'reader', 'reader']);
+    await otherEtcd.etcdctl(['auth', 'enable']);
+    stranger.setClientCertificate(await otherEtcd.certificates!.client('reader'));
+    await expectRefusal(join(stranger, 'limited'), 'has joined, but the services cannot back it up');
+    await expectRefusal(join(stranger, 'limited'), 'is up to date, but the services cannot back it up');
+    await otherEtcd.etcdctl(['auth', 'disable']);
+    await expectRound(stranger, 'is up to date', 'limited');
+  });
+
+  it("adopts a cluster that was registered by hand with the manual's command, and does not revive it once it is retired", async () => {
+    const manual = { path: { cluster: 'manual' } };
+    const body = {
+      store: 'main',
+      endpoints: ['https://127.0.0.1:1'],
+      labels: { team: 'old' },
+      tls: { serverName: 'old' },
+    };
+    await bodyOf(api.PUT('/v1/clusters/{cluster}', { params: manual, body }));
+    const refusal = await expectRefusal(join(stranger, 'manual'), 'belongs to another cluster');
+    const [defineFunction] = /^kloset\(\).*\n/m.exec(text('docs/services/kubernetes.md'))!;
+    const handOver = listShellBlocks('docs/services/add-clusters.md').at(-1)!.replace('/prod', '/manual');
+    const JOIN_ID = /"id":"(\w+)"/.exec(refusal)![1]!;
+    const env = {
+      PATH: process.env['PATH'],
+      KLOSET_API: `${system.apiUrl}/v1`,
+      KLOSET_KEY: system.apiKey,
+      JOIN_ID,
+    };
+    await run('bash', ['-eo', 'pipefail', '-c', defineFunction + handOver + handOver], { env });
+    await expectRound(stranger, 'was updated', 'manual');
+    expect(await readCluster('manual')).toMatchObject({
+      endpoints: otherEtcd.endpoints,
+      labels: { team: 'old' },
+    });
+
+    await bodyOf(api.DELETE('/v1/clusters/{cluster}', { params: manual }));
+    await expectRefusal(join(stranger, 'manual'), 'to a retired one');
+    await bodyOf(
+      api.PUT('/v1/clusters/{cluster}', { params: manual, body: { store: 'main', join: { id: JOIN_ID } } }),
+    );
+    await expectRound(stranger, 'was updated', 'manual');
+    expect(await readCluster('manual')).toMatchObject({
+      schedule: { cron: '0 0 1 1 *' },
+      labels: { team: 'shop' },
+    });
+  });
+
+  it('lets a restored copy take the name only when the original has been gone for ten minutes', async () => {
+    const copy = new KubeadmHost(path.join(folder, 'copy'), {
+      etcd: otherEtcd,
+      member: otherEtcd.members[0]!,
+      serviceAccountKey,
+      clusterName: 'prod',
+    });
+    await pretendSilence(HOUR_MS);
+    await expectRefusal(join(copy), 'still answers');
+    await expectRound(hosts[1]!, 'is up to date');
+    await etcd.stop();
+    await expectRefusal(join(copy), 'has been silent for less than');
+    await pretendSilence(10 * MINUTE_MS);
+    await expectRound(copy, 'was updated');
+    expect(await readCluster()).toMatchObject({ endpoints: otherEtcd.endpoints, labels: { team: 'search' } });
+  });
+});
