@@ -240,6 +240,11 @@ async function idle(): Promise<void> {
     await Promise.all(replicas.map(action));
     return replicas.map(({ process }, index) => process.cpuSeconds() - before[index]!) as [number, number];
   };
+  const standbyClient = clientOf({ ...installation.api, apiUrl: replicas[1]!.apiUrl });
+  await waitFor('stores read by the standby replica', 1, async () => {
+    const params = { path: { store: 'main' } };
+    return Number((await bodyOf(standbyClient.GET('/v1/stores/{store}', { params }))).sizes !== undefined);
+  });
   await waitUntilQuiet();
   let [notifier, standby] = [0, 0];
   const total = await measureCost(installation, async () => {
@@ -402,7 +407,7 @@ async function waitUntilQuiet(): Promise<void> {
     async () => {
       const before = replicas.map((pod) => pod.readMainThreadMs());
       await sleep(windowMs);
-      return Number(replicas.every((pod, index) => pod.readMainThreadMs() - before[index]! < 0.4 * windowMs));
+      return Number(replicas.every((pod, index) => pod.readMainThreadMs() - before[index]! < 0.6 * windowMs));
     },
     0,
   );

@@ -30,6 +30,7 @@ export class ClusterAccessService {
   #definedClusters = new Map<string, RegisteredCluster>();
   #retiredClusters: readonly RegisteredCluster[] = [];
   #hasLoadedClusters = false;
+  #listedAtMs = -Infinity;
   readonly #labelsByCluster = new Map<string, Readonly<Record<string, string>>>();
   readonly #boot: Pick<Boot, 'registry'>;
   readonly #redisMonitor: RedisMonitor;
@@ -62,6 +63,11 @@ export class ClusterAccessService {
       [...this.#definedClusters.values(), ...discovered].sort((a, b) => (a.name < b.name ? -1 : 1)),
     );
     return this.listLastKnown();
+  }
+
+  /** Updates the last known list, unless that is younger than `maxAgeMs`. */
+  async refreshList(maxAgeMs: number): Promise<void> {
+    if (performance.now() - this.#listedAtMs >= maxAgeMs) await this.listAll();
   }
 
   /** The store that a cluster was last known to be backed up to. */
@@ -158,6 +164,7 @@ export class ClusterAccessService {
     this.#knownClusters = indexByName(clusters.filter((each) => !this.#inventory.isRetired(each)));
     this.#retiredClusters = clusters.filter((each) => this.#inventory.isRetired(each));
     this.#hasLoadedClusters = true;
+    this.#listedAtMs = performance.now();
     for (const cluster of clusters.filter(hasAssignedLabels)) {
       // Reinserting moves the entry to the end, so the least recently seen clusters are evicted first.
       this.#labelsByCluster.delete(cluster.name);

@@ -15,6 +15,7 @@ import { ClusterAccessService } from '../cluster-access/cluster-access.service.t
 import { ReadingsService } from '../store-index/readings.service.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
+import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { waitForAllWithTimeout } from '../store-index/wait-for-all.ts';
 import { ClusterEvidenceService, STORE_TIMEOUT_MS } from './cluster-evidence.service.ts';
 import { recordClusterFirstSeenTimes } from './cluster-records.ts';
@@ -45,6 +46,7 @@ export class ProblemsService extends BackgroundService {
   @Inject(DerivedEventsService) private readonly derivedEvents!: DerivedEventsService;
   @Inject(EventHubService) private readonly eventHub!: EventHubService;
   @Inject(InventoryService) private readonly inventory!: InventoryService;
+  @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(ReadingsService) private readonly readings!: ReadingsService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(ClusterEvidenceService) private readonly clusterEvidence!: ClusterEvidenceService;
@@ -190,6 +192,12 @@ export class ProblemsService extends BackgroundService {
   /** A standby replica takes the problems of the installation from the notifier, but may be the only one that cannot reach a store. */
   async #probeOwnAccess(list: ProblemList | undefined): Promise<void> {
     await this.#rememberLostClusters(list);
+    // The gauges need the list, which the rounds of the stores update only once they have read all clusters.
+    const isStarting = this.storeIndex
+      .listStoreStates()
+      .some(({ scannedAt, error }) => (scannedAt ?? error) === undefined);
+    const maxAgeMs = isStarting ? 0 : 2 * this.boot.config.api.storeScan;
+    await this.clusterAccess.refreshList(maxAgeMs).catch(ignoreRedisError);
     const storesAwaitingDefinitions = this.installationEvidence.listStoresAwaitingDefinitions();
     this.#lastInstallationEvidence = {
       stores: await Promise.all(
