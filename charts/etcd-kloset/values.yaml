@@ -412,7 +412,8 @@ networkPolicy:
   # The peers that answer DNS queries. By default, any address may, because no selector matches a node-local DNS cache.
   dns: []
   # The ports in config.clusters are added. List the ports of clusters that are registered through the API or the controller.
-  etcdPorts: [2379]
+  # 6443 is for clusters that are reached through their API server.
+  etcdPorts: [2379, 6443]
   # For stores on S3 and Azure, and on SFTP. The ports in the URLs of config.stores are added.
   s3Ports: [443]
   sftpPorts: [22]

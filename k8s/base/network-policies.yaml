@@ -64,6 +64,7 @@ spec:
   egress:
     - ports:
         - { protocol: TCP, port: 2379 }
+        - { protocol: TCP, port: 6443 }
 ---
 # The API may reach webhooks and OpenID Connect on the public internet. A private receiver needs its own rule and allowPrivate.
 apiVersion: networking.k8s.io/v1

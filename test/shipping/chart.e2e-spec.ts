@@ -137,6 +137,18 @@ await describeWith(
       expect(limits).toEqual(['512MiB', '1024MiB', '1430MiB', '1024MiB']);
     });
 
+    it('lets the services that read etcd reach API servers, for port-forwarding', async () => {
+      const objects = parseAllDocuments(await helmTemplate({})).map((each) => each.toJS() as KubeObject);
+      const mayReachApiServer = (component: string): boolean =>
+        listPods(objects).some(
+          ({ labels }) =>
+            labels['app.kubernetes.io/component'] === component &&
+            mayReach(objects, labels, '10.1.2.3', 6443),
+        );
+      const components = ['api', 'snapshot-worker', 'follower', 'chunk-worker'];
+      expect(components.map(mayReachApiServer)).toEqual([true, true, true, false]);
+    });
+
     it('allows traffic to the nodes of Azure Managed Redis', async () => {
       const objectsFor = async (port: number): Promise<KubeObject[]> =>
         parseAllDocuments(await helmTemplate({ redis: { port } })).map((each) => each.toJS() as KubeObject);

@@ -51,6 +51,10 @@ const UNREACHABLE = new Set([
   'etcd.timeout',
   'etcd.no-leader',
   'etcd.stalled',
+  'etcd.api-server-unreachable',
+  'etcd.api-server-without-etcd',
+  'etcd.kubelet-unreachable',
+  'etcd.pod-missing',
   'backup.no-member',
 ]);
 

@@ -2,7 +2,14 @@ import { randomUUID } from 'node:crypto';
 import { mock } from 'node:test';
 import { recordFailedBackup } from '@etcd-kloset/jobs/internal';
 import { listJournal } from '@etcd-kloset/kloset';
-import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import {
+  describeWith,
+  EtcdCluster,
+  RedisServer,
+  requireEtcd,
+  requireRedis,
+  reserveFreePorts,
+} from '@etcd-kloset/testing';
 import { call, until, untilScanned } from '../spec-support/call.ts';
 import { putRecords } from '../spec-support/put-records.ts';
 import { startTestApi, type TestApi } from '../spec-support/test-api.ts';
@@ -88,6 +95,31 @@ await describeWith(
       } finally {
         await etcd.stop();
       }
+    });
+
+    it('leads to `recover` if the API server of a cluster does not answer, and claims no lost quorum', async () => {
+      const [serverPort, etcdPort] = await reserveFreePorts(2);
+      const [server, endpoint] = [`https://127.0.0.1:${serverPort!}`, `https://127.0.0.1:${etcdPort!}`];
+      await addBackedUpCluster('forwarded', {
+        endpoints: [endpoint],
+        portForward: { server, pods: [{ endpoint, namespace: 'kube-system', name: 'etcd-cp1' }] },
+        credentials: { apiServerToken: 'token' },
+      });
+      mock.timers.enable({ apis: ['Date'], now: Date.now() });
+      const [problem] = await until(
+        async () => {
+          mock.timers.tick(2000);
+          const { items } = (await call(api, 'listOpenProblems', 200)).body;
+          return items.filter(
+            ({ code, clusters }) => code === 'etcd.unavailable' && clusters.includes('forwarded'),
+          );
+        },
+        ({ length }) => length > 0,
+      );
+      expect(problem!.title).toBe('etcd unavailable: the API server does not answer');
+      expect(problem!.cause).toContain(`The API server ${server} does not answer`);
+      expect(problem!.cause).toContain('cannot tell whether etcd has a quorum');
+      expect(problem!.remedy).toContain('`recover`');
     });
 
     it('reports an etcd that it has never reached, and one that rejects the password', async () => {

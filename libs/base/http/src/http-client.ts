@@ -76,7 +76,8 @@ export class HttpClient {
   }
 
   /**
-   * Resolves when the response headers arrive. The caller must read or destroy the response.
+   * Resolves when the response headers arrive. The caller must read or destroy the response. After the status 101, the
+   * caller owns the response's socket.
    *
    * @throws HttpError, the signal's reason, a `TimeoutError`, or Node's error for a failed connection
    */
@@ -210,6 +211,12 @@ function sendAndAwaitResponse(
       if (!request.writableEnded) response.once('close', () => request.destroy());
       resolve(response);
     });
+    if (request.hasHeader('upgrade'))
+      request.once('upgrade', (incoming, socket, firstBytes) => {
+        socket.on('error', () => undefined);
+        if (firstBytes.length > 0) socket.unshift(firstBytes);
+        resolve(incoming);
+      });
     // Wait for `100 Continue` before sending the body. A server that rejects a large upload in progress resets the
     // connection, and its error response is then lost.
     if (request.getHeader('expect') === '100-continue') {

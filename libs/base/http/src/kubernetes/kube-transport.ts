@@ -1,5 +1,5 @@
 import { type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
-import { isIP } from 'node:net';
+import { isIP, type LookupFunction } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { checkServerIdentity } from 'node:tls';
@@ -22,6 +22,8 @@ interface KubeTransportOptions extends Pick<LoginOptions, 'terminal'> {
   readonly loadTarget: () => KubeTarget;
   readonly createError: KubeErrorFactory;
   readonly environment: Environment;
+  /** Resolves the server's name. */
+  readonly lookup?: LookupFunction | undefined;
   readonly userAgent: string;
   /** The limit for one request, and for the silence of a watch. */
   readonly timeoutMs: number;
@@ -36,6 +38,7 @@ interface KubeTransportOptions extends Pick<LoginOptions, 'terminal'> {
 interface KubeRequest {
   readonly method: string;
   readonly path: string;
+  readonly headers?: OutgoingHttpHeaders | undefined;
   readonly body?: string | undefined;
   /** Makes the request a stream without a time limit, which this signal ends. */
   readonly watchSignal?: AbortSignal | undefined;
@@ -81,7 +84,7 @@ export class KubeTransport {
   }
 
   /** Like `request`, but the caller reads the body. */
-  async open({ method, path, body, watchSignal }: KubeRequest): Promise<IncomingMessage> {
+  async open({ method, path, headers, body, watchSignal }: KubeRequest): Promise<IncomingMessage> {
     const { timeoutMs, maxAttempts, maxRetryAfterMs, signal } = this.#options;
     const contentHeaders = body !== undefined && {
       'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
@@ -94,7 +97,7 @@ export class KubeTransport {
       try {
         response = await session.client.send(new URL(session.target.cluster.server + path), {
           method,
-          headers: { ...session.headers, ...contentHeaders },
+          headers: { ...session.headers, ...contentHeaders, ...headers },
           body,
           signal: watchSignal ?? AbortSignal.timeout(timeoutMs),
         });
@@ -187,7 +190,7 @@ export class KubeTransport {
     { cluster, isInCluster }: KubeTarget,
     { ca, cert, key }: Readonly<Record<'ca' | 'cert' | 'key', string | undefined>>,
   ): HttpClient {
-    const { environment, timeoutMs } = this.#options;
+    const { environment, lookup, timeoutMs } = this.#options;
     const { 'tls-server-name': serverName, 'proxy-url': proxyUrl } = cluster;
     const chooseProxy = (url: URL): ReturnType<typeof findProxy> => {
       if (proxyUrl !== undefined) return parseProxy('proxy-url', proxyUrl, { allowsSocks: true });
@@ -196,6 +199,7 @@ export class KubeTransport {
     return new HttpClient({
       environment,
       chooseProxy,
+      lookup,
       keepAlive: true,
       idleMs: timeoutMs,
       connectMs: Math.min(timeoutMs, 30_000),

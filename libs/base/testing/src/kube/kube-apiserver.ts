@@ -37,11 +37,21 @@ interface KubeEncryption {
  */
 export class KubeApiserver {
   readonly client: KubeClient;
+  readonly url: string;
+  readonly adminToken: string;
   /** The path of a kubeconfig file for this server. */
   readonly kubeconfig: string;
   readonly #processes: ServerProcess[];
 
-  private constructor(process: ServerProcess, client: KubeClient, kubeconfigPath: string) {
+  private constructor(
+    process: ServerProcess,
+    client: KubeClient,
+    kubeconfigPath: string,
+    url: string,
+    adminToken: string,
+  ) {
+    this.url = url;
+    this.adminToken = adminToken;
     this.#processes = [process];
     this.client = client;
     this.kubeconfig = kubeconfigPath;
@@ -54,8 +64,9 @@ export class KubeApiserver {
       options.certificates ?? (await makeCertificates(path.join(apiserverProcess.folder, 'certificates')));
     const [port] = (await reserveFreePorts(1)) as [number];
     const adminToken = randomBytes(16).toString('hex');
+    const url = `https://127.0.0.1:${port}`;
     const client = new KubeClient({
-      url: `https://127.0.0.1:${port}`,
+      url,
       ca: await readFile(certificates.ca),
       token: adminToken,
     });
@@ -78,14 +89,10 @@ export class KubeApiserver {
       () => client.isReady(),
     );
     const kubeconfigPath = path.join(apiserverProcess.folder, 'kubeconfig.json');
-    await writeFile(
-      kubeconfigPath,
-      buildKubeconfig(`https://127.0.0.1:${port}`, certificates.ca, adminToken),
-      {
-        mode: 0o600,
-      },
-    );
-    const server = new KubeApiserver(apiserverProcess, client, kubeconfigPath);
+    await writeFile(kubeconfigPath, buildKubeconfig(url, certificates.ca, adminToken), {
+      mode: 0o600,
+    });
+    const server = new KubeApiserver(apiserverProcess, client, kubeconfigPath, url, adminToken);
     if (options.controllers !== undefined) await server.#startControllers(options.controllers, certificates);
     return server;
   }

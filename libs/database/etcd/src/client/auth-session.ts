@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cancelledError, type EtcdAuth } from './connection-settings.ts';
 import { type CallOptions, type Endpoint } from './endpoint.ts';
-import { combineFailures, EtcdError, type EtcdErrorCode } from './etcd-error.ts';
+import { combineFailures, EtcdError, type EtcdErrorCode, PORT_FORWARD_CODES } from './etcd-error.ts';
 import { AUTHENTICATE, type Method } from './wire/messages.ts';
 
 export type CallSettings = Pick<CallOptions, 'requireLeader' | 'timeoutMs'>;
@@ -22,6 +22,7 @@ export const ENDPOINT_SPECIFIC_CODES: ReadonlySet<EtcdErrorCode> = new Set([
   'etcd.unsupported',
   'etcd.bad-response',
   'etcd.failed',
+  ...PORT_FORWARD_CODES,
 ]);
 
 /** Authenticates calls with one token for all members, and renews the token when it is rejected. */

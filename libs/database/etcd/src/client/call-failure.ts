@@ -137,12 +137,15 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
 interface FailedCall {
   readonly endpoint: string;
   readonly timeoutMs: number;
+  /** Whether the connection goes through an API server. */
+  readonly isForwarded?: boolean;
 }
 
 /** Converts the gRPC status of a failed call into an `EtcdError`. */
-export function grpcStatusToEtcdError(status: GrpcStatus, { endpoint, timeoutMs }: FailedCall): EtcdError {
+export function grpcStatusToEtcdError(status: GrpcStatus, call: FailedCall): EtcdError {
+  const { endpoint } = call;
   const classification =
-    BY_TEXT.find(([text]) => status.details.includes(text))?.[1] ?? classifyStatus(status, timeoutMs);
+    BY_TEXT.find(([text]) => status.details.includes(text))?.[1] ?? classifyStatus(status, call);
   return new EtcdError(classification.code, `${endpoint} ${classification.description}.`, {
     advice: classification.advice,
     retryable: classification.retryable ?? false,
@@ -151,7 +154,10 @@ export function grpcStatusToEtcdError(status: GrpcStatus, { endpoint, timeoutMs 
   });
 }
 
-function classifyStatus({ code, details }: GrpcStatus, timeoutMs: number): ErrorDescription {
+function classifyStatus(
+  { code, details }: GrpcStatus,
+  { timeoutMs, isForwarded }: FailedCall,
+): ErrorDescription {
   switch (code) {
     case GRPC.DEADLINE_EXCEEDED:
       return {
@@ -164,8 +170,8 @@ function classifyStatus({ code, details }: GrpcStatus, timeoutMs: number): Error
     case GRPC.UNAVAILABLE:
       return {
         code: 'etcd.unreachable',
-        description: `ended the connection (${details})`,
-        advice: 'Check whether this member has stopped.',
+        description: `${isForwarded === true ? 'or the port-forwarding to it ' : ''}ended the connection (${details})`,
+        advice: `Check whether this member${isForwarded === true ? ', its kubelet or the API server' : ''} has stopped.`,
         retryable: true,
       };
     case GRPC.UNIMPLEMENTED:

@@ -14,7 +14,7 @@ export interface EtcdConnection {
    */
   readonly tls?: EtcdTls;
   readonly auth?: EtcdAuth;
-  /** The timeout for connecting, including the TLS handshake. Default: 5000. */
+  /** The timeout for connecting, and then for the TLS handshake. Default: 5000. */
   readonly dialTimeoutMs?: number;
   /** The timeout for one call. Default: 10000. */
   readonly commandTimeoutMs?: number;
@@ -80,6 +80,7 @@ export interface EtcdAuth {
 export interface EndpointSettings {
   readonly tls: EtcdTls | undefined;
   readonly filter?: EndpointFilter | undefined;
+  readonly portForward?: PortForward | undefined;
   readonly dialTimeoutMs: number;
   readonly commandTimeoutMs: number;
   readonly windowBytes?: number | undefined;

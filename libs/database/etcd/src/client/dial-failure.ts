@@ -1,26 +1,27 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import net, { type Socket } from 'node:net';
+import { type Duplex } from 'node:stream';
 import tls, { type PeerCertificate } from 'node:tls';
+import { withTimeoutOr } from '@etcd-kloset/timing';
 import { type EtcdTls } from './connection-settings.ts';
 import { type EndpointAddress, hostWithoutZone } from './endpoint-address.ts';
 import { EtcdError, type TlsFailure } from './etcd-error.ts';
 import { truncate } from './truncate-server-text.ts';
 
-/** How far a connection attempt has progressed. */
-export type DialStage = 'dialling' | 'connected' | 'secured';
-
 /** The timeout for probing which protocol a port speaks after a failed connection. Probes send no secrets. */
 const PROBE_TIMEOUT_MS = 5000;
 
-/** Diagnoses a failed connection attempt. */
+/**
+ * Diagnoses a connection that was accepted, but whose TLS or HTTP/2 handshake failed.
+ *
+ * @param reconnect opens another connection to the same port
+ */
 export async function diagnoseDialFailure(
   cause: NodeJS.ErrnoException,
   address: EndpointAddress,
-  stage: DialStage,
   tls: EtcdTls | undefined,
+  reconnect: () => Promise<Duplex>,
 ): Promise<EtcdError> {
-  if (stage === 'dialling') return tcpConnectError(cause, address);
   // An HTTP/2 error means that the TLS handshake succeeded.
   const isTlsHandshakeFailure = tls !== undefined && cause.code?.startsWith('ERR_HTTP2') !== true;
   if (isTlsHandshakeFailure) {
@@ -32,11 +33,12 @@ export async function diagnoseDialFailure(
       caFile: tls.caFile ?? (tls.ca && 'the provided CA'),
     });
     const mayBePlaintextPort = tlsError.context['reason'] === 'handshake';
-    return mayBePlaintextPort && (await speaksHttp2WithoutTls(address))
+    return mayBePlaintextPort && (await probePort(reconnect, speaksHttp2WithoutTls))
       ? portLacksTlsError(address.text, cause)
       : tlsError;
   }
-  if (tls === undefined && (await speaksTls(address))) return portRequiresTlsError(address.text, cause);
+  if (tls === undefined && (await probePort(reconnect, speaksTls)))
+    return portRequiresTlsError(address.text, cause);
   return unreachableError(
     cause,
     address,
@@ -55,7 +57,7 @@ async function readClientCertNotBefore({ cert, certFile }: EtcdTls): Promise<Dat
   }
 }
 
-function tcpConnectError(cause: NodeJS.ErrnoException, address: EndpointAddress): EtcdError {
+export function tcpConnectError(cause: NodeJS.ErrnoException, address: EndpointAddress): EtcdError {
   switch (cause.code) {
     case 'ECONNREFUSED':
       return unreachableError(
@@ -82,22 +84,27 @@ function tcpConnectError(cause: NodeJS.ErrnoException, address: EndpointAddress)
   }
 }
 
-export function dialTimeoutError(
+export function connectTimeoutError(address: EndpointAddress, timeoutMs: number): EtcdError {
+  return timeoutError(
+    address,
+    `did not accept a connection within ${timeoutMs / 1000} s`,
+    'Check the address, the firewall and the network.',
+  );
+}
+
+export function handshakeTimeoutError(address: EndpointAddress, timeoutMs: number): EtcdError {
+  return timeoutError(
+    address,
+    `accepted the connection, but did not respond within ${timeoutMs / 1000} s`,
+    'Check whether this member hangs, and that this is its client port.',
+  );
+}
+
+function timeoutError(
   { text: endpointText }: EndpointAddress,
-  stage: DialStage,
-  timeoutMs: number,
+  description: string,
+  advice: string,
 ): EtcdError {
-  const timeoutSeconds = timeoutMs / 1000;
-  const [description, advice] =
-    stage === 'dialling'
-      ? [
-          `did not accept a connection within ${timeoutSeconds} s`,
-          'Check the address, the firewall and the network.',
-        ]
-      : [
-          `accepted the connection, but did not respond within ${timeoutSeconds} s`,
-          'Check whether this member hangs, and that this is its client port.',
-        ];
   return new EtcdError('etcd.timeout', `${endpointText} ${description}.`, {
     advice,
     retryable: true,
@@ -119,15 +126,15 @@ function unreachableError(
   });
 }
 
-function speaksTls({ host, port }: EndpointAddress): Promise<boolean> {
+function speaksTls(socket: Duplex): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = tls.connect({ host, port, rejectUnauthorized: false, ALPNProtocols: ['h2'] });
-    const closeAndResolveProbe = createCloseAndResolve(socket, resolve);
-    socket.once('secureConnect', () => closeAndResolveProbe(true));
+    const tlsSocket = tls.connect({ socket, rejectUnauthorized: false, ALPNProtocols: ['h2'] });
+    tlsSocket.once('secureConnect', () => resolve(true));
     // A TLS alert also shows that the port uses TLS.
-    socket.on('error', (error: NodeJS.ErrnoException) =>
-      closeAndResolveProbe(error.code?.includes('_ALERT_') ?? false),
+    tlsSocket.on('error', (error: NodeJS.ErrnoException) =>
+      resolve(error.code?.includes('_ALERT_') ?? false),
     );
+    tlsSocket.once('close', () => resolve(false));
   });
 }
 
@@ -138,26 +145,23 @@ const FRAME_TYPE_AT = 3;
 
 const SETTINGS = 4;
 
-function speaksHttp2WithoutTls({ host, port }: EndpointAddress): Promise<boolean> {
+function speaksHttp2WithoutTls(socket: Duplex): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = net.connect({ host, port }, () => socket.write(HTTP2_PREFACE));
-    const closeAndResolveProbe = createCloseAndResolve(socket, resolve);
-    socket.once('data', (answer) => closeAndResolveProbe(answer[FRAME_TYPE_AT] === SETTINGS));
-    socket.on('error', () => closeAndResolveProbe(false));
+    socket.once('data', (answer: Buffer) => resolve(answer[FRAME_TYPE_AT] === SETTINGS));
+    socket.once('close', () => resolve(false));
+    socket.write(HTTP2_PREFACE);
   });
 }
 
-function createCloseAndResolve(
-  socket: Socket,
-  resolve: (answer: boolean) => void,
-): (answer: boolean) => void {
-  const closeAndResolve = (answer: boolean) => {
-    socket.destroy();
-    resolve(answer);
-  };
-  socket.setTimeout(PROBE_TIMEOUT_MS, () => closeAndResolve(false));
-  socket.once('close', () => closeAndResolve(false));
-  return closeAndResolve;
+/** Runs a probe on a new connection. @returns false if the connection fails or the probe gets no answer */
+async function probePort(
+  reconnect: () => Promise<Duplex>,
+  probe: (socket: Duplex) => Promise<boolean>,
+): Promise<boolean> {
+  const socket = await reconnect().catch(() => undefined);
+  if (socket === undefined) return false;
+  socket.on('error', () => undefined);
+  return withTimeoutOr(probe(socket), PROBE_TIMEOUT_MS, () => false).finally(() => socket.destroy());
 }
 
 /** The details of a failed TLS connection that error messages need. */

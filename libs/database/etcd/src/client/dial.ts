@@ -1,12 +1,13 @@
 import { type EventEmitter } from 'node:events';
 import { type ClientHttp2Session } from 'node:http2';
-import net, { type Socket } from 'node:net';
+import net from 'node:net';
 import tls from 'node:tls';
 import { cancelledError, type EndpointSettings, type EtcdTls } from './connection-settings.ts';
-import { diagnoseDialFailure, type DialStage, dialTimeoutError } from './dial-failure.ts';
+import { diagnoseDialFailure, handshakeTimeoutError } from './dial-failure.ts';
 import { toNormalizedHostPort, type EndpointAddress, hostWithoutZone } from './endpoint-address.ts';
 import { EtcdError } from './etcd-error.ts';
 import { loadHttp2 } from './lazy-http-modules.ts';
+import { type MemberSocket, openSocket, type SocketSettings } from './open-socket.ts';
 import { loadSecureContext } from './tls-files.ts';
 
 /**
@@ -16,13 +17,6 @@ import { loadSecureContext } from './tls-files.ts';
 const WINDOW_BYTES = 16 * 1024 * 1024;
 
 /**
- * The idle time before TCP keep-alives start. Some firewalls and load balancers drop connections after a
- * minute, and connections to other members are idle during a snapshot. A dead connection is detected ten
- * seconds later, which is no sooner than the stall timeout of a stream.
- */
-const KEEP_ALIVE_MS = 50_000;
-
-/**
  * Connects, performs the TLS handshake and exchanges HTTP/2 settings. The socket is closed on any failure.
  *
  * @param settings if `tls` is undefined, the connection is unencrypted
@@ -30,17 +24,12 @@ const KEEP_ALIVE_MS = 50_000;
  */
 export async function dial(
   address: EndpointAddress,
-  settings: Pick<
-    EndpointSettings,
-    'tls' | 'filter' | 'dialTimeoutMs' | 'windowBytes' | 'received' | 'signal'
-  >,
+  settings: SocketSettings & Pick<EndpointSettings, 'tls' | 'windowBytes' | 'received'>,
 ): Promise<ClientHttp2Session> {
   const { dialTimeoutMs, windowBytes: streamWindowBytes = WINDOW_BYTES, signal } = settings;
-  const filteredLookupOptions = settings.filter?.requireAllowed(address);
   const secureContext = settings.tls && (await loadSecureContext(settings.tls));
-  if (signal.aborted) throw cancelledError(signal);
+  const socket = await openSocket(address, settings);
 
-  let stage: DialStage = 'dialling';
   let firstSocketError: Error | undefined;
   const dialFailureDeferred = Promise.withResolvers<never>();
   dialFailureDeferred.promise.catch(() => undefined);
@@ -49,18 +38,10 @@ export async function dial(
   const onAbort = () => dialFailureDeferred.reject(cancelledError(signal));
   signal.addEventListener('abort', onAbort, { once: true });
   const timer = setTimeout(
-    () => dialFailureDeferred.reject(dialTimeoutError(address, stage, dialTimeoutMs)),
+    () => dialFailureDeferred.reject(handshakeTimeoutError(address, dialTimeoutMs)),
     dialTimeoutMs,
   );
 
-  const socket = net.connect({
-    ...filteredLookupOptions,
-    host: address.host,
-    port: address.port,
-    noDelay: true,
-    keepAlive: true,
-    keepAliveInitialDelay: KEEP_ALIVE_MS,
-  });
   // Keep the first error, because later errors from higher layers are only its consequences.
   const failDialWithError = (error: Error) => {
     firstSocketError ??= error;
@@ -68,21 +49,15 @@ export async function dial(
   };
   socket.on('error', failDialWithError);
   try {
-    await raceWithFailure(waitForEvent(socket, 'connect'));
-    stage = 'connected';
+    if (signal.aborted) throw cancelledError(signal);
     let transport = socket;
     if (settings.tls !== undefined) {
-      transport = tls.connect({ socket, secureContext, ...buildHandshakeOptions(address, settings.tls) });
+      transport = startTls(socket, address, settings.tls, { secureContext, ALPNProtocols: ['h2'] });
       transport.on('error', failDialWithError);
       await raceWithFailure(waitForEvent(transport, 'secureConnect'));
-      stage = 'secured';
     }
-    const session = openHttp2Session(
-      address,
-      transport,
-      stage === 'secured' ? 'https' : 'http',
-      streamWindowBytes,
-    );
+    const scheme = settings.tls === undefined ? 'http' : 'https';
+    const session = openHttp2Session(address, transport, scheme, streamWindowBytes);
     // In TLS 1.3, a rejection of the client certificate arrives only at this point.
     await raceWithFailure(waitForEvent(session, 'remoteSettings'));
     session.setLocalWindowSize(WINDOW_BYTES);
@@ -91,28 +66,37 @@ export async function dial(
   } catch (error) {
     socket.destroy();
     if (error instanceof EtcdError) throw error;
-    throw await diagnoseDialFailure(firstSocketError ?? (error as Error), address, stage, settings.tls);
+    if (firstSocketError instanceof EtcdError) throw firstSocketError;
+    throw await diagnoseDialFailure(firstSocketError ?? (error as Error), address, settings.tls, () =>
+      openSocket(address, settings),
+    );
   } finally {
     clearTimeout(timer);
     signal.removeEventListener('abort', onAbort);
   }
 }
 
-/** The TLS options that verify a member's identity. */
-export function buildHandshakeOptions(address: EndpointAddress, settings: EtcdTls): tls.ConnectionOptions {
+/** Starts a TLS handshake that verifies the member's identity. */
+export function startTls(
+  socket: MemberSocket,
+  address: EndpointAddress,
+  settings: EtcdTls,
+  options: Pick<tls.ConnectionOptions, 'secureContext' | 'ALPNProtocols'>,
+): tls.TLSSocket {
   const expectedServerName = settings.serverName ?? hostWithoutZone(address);
-  return {
+  return tls.connect({
+    ...options,
+    socket,
     // RFC 6066 does not allow IP addresses as server names.
     servername: net.isIP(expectedServerName) === 0 ? expectedServerName : '',
     checkServerIdentity: (_, certificate) => tls.checkServerIdentity(expectedServerName, certificate),
     rejectUnauthorized: settings.insecureSkipVerify !== true,
-    ALPNProtocols: ['h2'],
-  };
+  });
 }
 
 function openHttp2Session(
   address: EndpointAddress,
-  transport: Socket,
+  transport: MemberSocket,
   scheme: 'http' | 'https',
   windowBytes: number,
 ): ClientHttp2Session {

@@ -111,9 +111,13 @@ export class Endpoint {
   }
 
   toEtcdError(status: GrpcStatus, timeoutMs = this.#settings.commandTimeoutMs): EtcdError {
-    const { signal } = this.#settings;
+    const { signal, portForward } = this.#settings;
     if (signal.aborted) return cancelledError(signal);
-    const failure = grpcStatusToEtcdError(status, { endpoint: this.address.text, timeoutMs });
+    const failure = grpcStatusToEtcdError(status, {
+      endpoint: this.address.text,
+      timeoutMs,
+      isForwarded: portForward !== undefined,
+    });
     this.isResponsive = failure.code !== 'etcd.timeout' && failure.code !== 'etcd.unreachable';
     return failure;
   }

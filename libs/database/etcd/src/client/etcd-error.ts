@@ -11,6 +11,18 @@ export type EtcdErrorCode =
   | 'etcd.unreachable'
   /** The connection or the call timed out. */
   | 'etcd.timeout'
+  /** The API server of `portForward` does not answer, or fails. The state of etcd is unknown. */
+  | 'etcd.api-server-unreachable'
+  /** The API server of `portForward` reports that it cannot read from etcd. */
+  | 'etcd.api-server-without-etcd'
+  /** The certificate of the API server of `portForward` cannot be verified. */
+  | 'etcd.api-server-untrusted'
+  /** The API server of `portForward` rejects the token, or the token may not forward ports. */
+  | 'etcd.api-server-denied'
+  /** A member's pod does not exist, or `portForward` names none for it. */
+  | 'etcd.pod-missing'
+  /** The kubelet or the container runtime of a member's pod does not forward the connection. */
+  | 'etcd.kubelet-unreachable'
   /** The TLS connection failed. `context.reason` names the cause. */
   | 'etcd.tls'
   /** Authentication failed. `context.reason` names the cause. */
@@ -50,6 +62,18 @@ export type EtcdErrorCode =
   /** Any other failure that the member reports. */
   | 'etcd.failed';
 
+/** The failures between the client and a member's pod. */
+export const PORT_FORWARD_CODES = [
+  'etcd.api-server-unreachable',
+  'etcd.api-server-without-etcd',
+  'etcd.api-server-untrusted',
+  'etcd.api-server-denied',
+  'etcd.pod-missing',
+  'etcd.kubelet-unreachable',
+] as const satisfies readonly EtcdErrorCode[];
+
+export type PortForwardErrorCode = (typeof PORT_FORWARD_CODES)[number];
+
 export type TlsFailure =
   | 'unknown-ca'
   | 'wrong-name'
@@ -76,12 +100,15 @@ export class EtcdError extends KlosetError<EtcdErrorCode> {
   }
 }
 
-/** Combines the errors of all endpoints into one. A single error is returned unchanged. */
+/** Combines the errors of all endpoints into one. An error that they all have, such as the API server's, is returned unchanged. */
 export function combineFailures(action: string, failures: readonly EtcdError[]): EtcdError {
   const [firstFailure] = failures;
-  if (firstFailure !== undefined && failures.length === 1) return firstFailure;
-  const cancelledFailure = failures.find(({ code }) => code === 'etcd.cancelled');
-  if (cancelledFailure !== undefined) return cancelledFailure;
+  if (firstFailure !== undefined && failures.every(({ message }) => message === firstFailure.message))
+    return firstFailure;
+  const commonCause =
+    failures.find(({ code }) => code === 'etcd.cancelled') ??
+    failures.find(({ code }) => code === 'etcd.api-server-without-etcd');
+  if (commonCause !== undefined) return commonCause;
   const haveSameCode =
     firstFailure !== undefined && failures.every((failure) => failure.code === firstFailure.code);
   const failureListText = failures.map((failure) => `\n  ${failure.message}`).join('');

@@ -1,8 +1,9 @@
 import { type ClientRequest, type IncomingMessage } from 'node:http';
 import { type EndpointSettings } from './connection-settings.ts';
-import { buildHandshakeOptions } from './dial.ts';
+import { startTls } from './dial.ts';
 import { type EndpointAddress } from './endpoint-address.ts';
-import { loadHttp, loadHttps } from './lazy-http-modules.ts';
+import { loadHttp } from './lazy-http-modules.ts';
+import { type MemberSocket, openSocket } from './open-socket.ts';
 import { loadSecureContext } from './tls-files.ts';
 
 /** Only the start of the body is needed, and a v2 directory listing can be arbitrarily large. */
@@ -23,30 +24,33 @@ export interface HttpAnswer {
  */
 export async function httpGet(
   address: EndpointAddress,
-  { tls, filter: endpointFilter, signal }: Pick<EndpointSettings, 'tls' | 'filter' | 'signal'>,
+  { tls, filter, portForward, signal }: Pick<EndpointSettings, 'tls' | 'filter' | 'portForward' | 'signal'>,
   path: string,
   timeoutMs: number,
 ): Promise<HttpAnswer | undefined> {
   const { host, port } = address;
   const timeoutOrAbortSignal = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
+  let socket: MemberSocket | undefined;
   try {
-    const options = {
-      ...endpointFilter?.requireAllowed(address),
-      host,
-      port,
-      path,
-      agent: false,
+    const secureContext = tls && (await loadSecureContext(tls));
+    socket = await openSocket(address, {
+      filter,
+      portForward,
+      dialTimeoutMs: timeoutMs,
       signal: timeoutOrAbortSignal,
-    };
-    if (tls === undefined) return await readResponse(loadHttp().get(options));
-    const tlsOptions = {
-      ...buildHandshakeOptions(address, tls),
-      ALPNProtocols: ['http/1.1'],
-      secureContext: await loadSecureContext(tls),
-    };
-    return await readResponse(loadHttps().get({ ...options, ...tlsOptions }));
+    });
+    socket.on('error', () => undefined);
+    const transport =
+      tls === undefined
+        ? socket
+        : startTls(socket, address, tls, { secureContext, ALPNProtocols: ['http/1.1'] });
+    return await readResponse(
+      loadHttp().get({ host, port, path, createConnection: () => transport, signal: timeoutOrAbortSignal }),
+    );
   } catch {
     return undefined;
+  } finally {
+    socket?.destroy();
   }
 }
 

@@ -3,5 +3,4 @@
  * `fetch`, which accounts for a tenth of every command's startup time.
  */
 export const loadHttp = () => process.getBuiltinModule('node:http');
-export const loadHttps = () => process.getBuiltinModule('node:https');
 export const loadHttp2 = () => process.getBuiltinModule('node:http2');

@@ -82,7 +82,8 @@ export class MemberDirectory {
     try {
       return this.#balancedEndpointsByMemberId.get(id) ?? (await this.#findDirectEndpoint(member));
     } catch (error) {
-      if (!(error instanceof EtcdError)) throw error;
+      // A forwarded port always leads to the same pod.
+      if (!(error instanceof EtcdError) || this.#settings.portForward !== undefined) throw error;
       await this.#findMembersBehindBalancers();
       const endpoint = this.#balancedEndpointsByMemberId.get(id);
       if (endpoint === undefined) throw error;

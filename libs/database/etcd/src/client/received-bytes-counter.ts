@@ -1,3 +1,4 @@
+import { type EventEmitter } from 'node:events';
 import { type Socket } from 'node:net';
 
 /** Counts the bytes received over a set of connections, without keeping closed connections in memory. */
@@ -5,7 +6,7 @@ export class ReceivedBytes {
   readonly #openSockets = new Set<Pick<Socket, 'bytesRead'>>();
   #closedSocketBytes = 0;
 
-  trackSocket(connection: Pick<Socket, 'bytesRead' | 'once'>): void {
+  trackSocket(connection: Pick<Socket, 'bytesRead'> & Pick<EventEmitter, 'once'>): void {
     this.#openSockets.add(connection);
     connection.once('close', () => {
       this.#openSockets.delete(connection);

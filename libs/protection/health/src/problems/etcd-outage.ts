@@ -1,5 +1,6 @@
 /* The rule that reports etcd itself as the cause when no host can take a backup. */
 import { type Failure, type QuorumLoss, type Readiness } from './evidence.ts';
+import { findFailureReason } from './failure-reasons.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
 type Obstacle = Readiness['obstacles'][number];
@@ -16,9 +17,12 @@ export const API_REPORTER = 'the API';
 const RECOVER_HINT =
   '`recover` first inspects the hosts and recommends a remedy, and asks before it changes anything.';
 
+/** With port-forwarding, a lost quorum shows only as these errors, because the API server itself depends on etcd. */
+const API_SERVER_OUTAGE_CODES = ['etcd.api-server-unreachable', 'etcd.api-server-without-etcd'];
+
 /** Whether an error means that etcd serves nobody, as opposed to rejecting one client. */
 export function isEtcdOutage({ code }: Pick<Failure, 'code'>): boolean {
-  return ['etcd.no-leader', 'etcd.unreachable', 'etcd.timeout'].includes(code);
+  return ['etcd.no-leader', 'etcd.unreachable', 'etcd.timeout', ...API_SERVER_OUTAGE_CODES].includes(code);
 }
 
 export function isFailureOfEtcd({ code }: Pick<Failure, 'code'>): boolean {
@@ -57,11 +61,19 @@ export function findEtcdOutage(
       remedy: `Nothing is lost if a majority of the members starts again with its data. ${RECOVER_HINT}`,
       isConfirmed: obstacles.some(isConfirmedObstacle) || undefined,
     };
+  const newest = obstacles[0]!;
+  if (API_SERVER_OUTAGE_CODES.includes(newest.code))
+    return {
+      ...outage,
+      reason: findFailureReason(newest),
+      cause: `${asSentence(newest.message)} The services reach etcd only through this API server, so they cannot tell whether etcd has a quorum.${knownMembers}`,
+      remedy: `Check the API server and etcd on the control-plane hosts, and the network that leads to them. ${RECOVER_HINT}`,
+    };
   const hosts = formatTruncatedList(obstacles.map(({ host }) => host).sort());
   return {
     ...outage,
     reason: 'no member answers',
-    cause: `etcd does not answer ${hosts}.${knownMembers} The last error was: ${asSentence(obstacles[0]!.message)}`,
+    cause: `etcd does not answer ${hosts}.${knownMembers} The last error was: ${asSentence(newest.message)}`,
     remedy: `Start etcd, or repair the network that leads to it. ${RECOVER_HINT}`,
   };
 }
