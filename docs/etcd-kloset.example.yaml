@@ -33,6 +33,8 @@ clusters:
       certFile: /etc/etcd-kloset/secrets/clusters/prod/client.crt
       keyFile: /etc/etcd-kloset/secrets/clusters/prod/client.key
     schedule: { cron: '17 * * * *', timeZone: Europe/Berlin, jitter: 10m }
+    # One full snapshot a day, and incremental ones in between.
+    fullEvery: 1d
     # The recovery point objective (RPO): alert if the newest verified backup is older.
     rpo: 2h
     labels: { team: payments, environment: prod }

@@ -26,6 +26,7 @@ spec:
                 # Set your store and cluster name.
                 - { name: ETCD_KLOSET_STORE, value: 's3://etcd-backups/prod?region=eu-central-1' }
                 - { name: ETCD_KLOSET_CLUSTER, value: prod }
+                - { name: ETCD_KLOSET_FULL_EVERY, value: 1d }
                 - { name: ETCD_KLOSET_KEY_FILE, value: /keys/writer.key }
                 - { name: AWS_SHARED_CREDENTIALS_FILE, value: /keys/aws }
                 - { name: ETCD_KLOSET_ATTACH_PRESET, value: kubeadm }

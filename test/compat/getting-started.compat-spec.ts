@@ -82,6 +82,17 @@ await describeWith(
       );
     });
 
+    it('takes incremental snapshots on the host, and records their interval for new hosts', async () => {
+      const onHost = `ETCD_KLOSET_HOST_CONFIG=${cp1.host.root}/etc/etcd-kloset ETCD_KLOSET_ATTACH_ROOT=${cp1.host.root}`;
+      const backUp = async (words: string): Promise<unknown> =>
+        JSON.parse(await runScript(`${onHost} etcd-kloset backup --json ${words}`));
+      expect(await backUp('--proof source')).toMatchObject({ full: null });
+      expect(await backUp('')).toMatchObject({ proof: 'proven', full: expect.any(String) as string });
+      expect(await runScript('etcd-kloset policy show --cluster trial')).toMatch(
+        /full snapshot interval +1 day/,
+      );
+    });
+
     it('remembers the cluster, so that its name is enough for a recovery in any folder', async () => {
       await runScript('cd /; etcd-kloset setup --cluster trial --check');
       const plan = await runScript('cd /; etcd-kloset recover latest --cluster trial --json --host-root .');

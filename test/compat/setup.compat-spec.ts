@@ -218,6 +218,8 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     expect(globSync('cp*/var/lib/etcd-kloset/program', { cwd: folder })).toEqual([]);
     expect(['/slack', '/ping/log', '/ping'].map((route) => listBodies(route).length)).toEqual([3, 3, 1]);
     expect(readFile(hosts[2], 'etc/etcd-kloset/backup.env')).toContain(ownLines);
+    for (const host of hosts)
+      expect(readFile(host, 'etc/etcd-kloset/backup.env')).not.toContain('ETCD_KLOSET_FULL_EVERY');
     const sheet = readFileSync(path.join(folder, 'recovery-sheet-prod.txt'), 'utf8');
     expect(sheet).toContain('recover --ssh cp1,cp2,cp3');
     expect(/etcd-kloset setup .*/.exec(sheet)![0]).not.toMatch(/--keep|--interval|lock=/);

@@ -18,6 +18,7 @@ patches:
                   - name: backup
                     env:
                       - { name: ETCD_KLOSET_CLUSTER, value: prod }
+                      - { name: ETCD_KLOSET_FULL_EVERY, value: 1d }
                       - { name: ETCDCTL_ENDPOINTS, value: 'https://etcd.example.internal:2379' }
 images:
   - { name: etcd-kloset/cli, newName: registry.example.net/etcd-kloset, newTag: 0.6.0 }

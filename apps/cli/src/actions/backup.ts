@@ -17,7 +17,8 @@ export const backup: Action<typeof backupOptions> = async (invocation) => {
   if (options.requireProof === true && options.proof === 'none') {
     throw new UsageError('--require-proof and --proof none exclude each other.');
   }
-  if (options.fullEvery !== undefined && options.proof !== 'all') {
+  // A variable is no mistake here, because `setup` writes it into backup.env. The backup is then full.
+  if (invocation.sourceOf('fullEvery') === 'command line' && options.proof !== 'all') {
     throw new UsageError(
       '--full-every needs --proof all.',
       'An incremental snapshot is stored only if all members verify it.',

@@ -2,6 +2,7 @@
 import { type StatusOptions } from '@etcd-kloset/health';
 import { type Variables } from '@etcd-kloset/hosts';
 import { type ConnectionBuilder } from '@etcd-kloset/recover';
+import { backupOptions } from '../commands/backup.ts';
 import { healthOptions } from '../commands/setup.ts';
 import { resolveOptions } from '../options/resolve-options.ts';
 import { etcdOptions } from '../options/shared-options.ts';
@@ -21,7 +22,12 @@ export function parseStatusPolicy(variables: Variables): StatusOptions {
 
 export function parsePolicyVariables(variables: Variables) {
   const { values } = resolveOptions(
-    { ...keepOptions, keepChangeLog: forgetOptions.keepChangeLog, interval: followOptions.interval },
+    {
+      ...keepOptions,
+      keepChangeLog: forgetOptions.keepChangeLog,
+      interval: followOptions.interval,
+      fullEvery: backupOptions.fullEvery,
+    },
     EMPTY_COMMAND_LINE,
     variables,
   );
@@ -29,6 +35,7 @@ export function parsePolicyVariables(variables: Variables) {
     retention: { ...parseRetentionRules(values), timeZone: values.timeZone },
     recoveryWindowMs: values.keepChangeLog,
     followIntervalMs: values.interval,
+    fullEveryMs: values.fullEvery,
   };
 }
 

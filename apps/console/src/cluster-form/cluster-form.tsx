@@ -25,6 +25,7 @@ import { ErrorAlert } from '../ui/error-alert.tsx';
 import { findFieldErrors, toFormErrors } from './form-errors.ts';
 import {
   chooseDefaultStore,
+  DAILY,
   type Credential,
   type FormValues,
   type FormErrors,
@@ -52,7 +53,17 @@ const PEM_FIELDS = [
 ] as const;
 
 /** A change to one of these form fields makes the result of the connection test obsolete. */
-const CONNECTION_FIELDS = ['endpoints', 'ca', 'cert', 'key', 'serverName', 'user', 'password', 'removed'];
+const CONNECTION_FIELDS = [
+  'endpoints',
+  'ca',
+  'cert',
+  'key',
+  'serverName',
+  'user',
+  'password',
+  'apiServerToken',
+  'removed',
+];
 
 export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   // Saving is conditional on the version that the user started from, so later polls must not replace it.
@@ -189,6 +200,16 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
             autoComplete="new-password"
             {...bindField('password')}
           />
+          {cluster?.portForward !== undefined && (
+            <TextInput
+              label="API server token"
+              description={`The members are reached through ${cluster.portForward.server}.`}
+              type="password"
+              placeholder="Stored. Leave empty to keep it."
+              autoComplete="new-password"
+              {...bindField('apiServerToken')}
+            />
+          )}
         </SimpleGrid>
         <Text size="xs" c="dimmed">
           Credentials are stored encrypted and are never shown again. If you change the endpoints, enter the
@@ -226,6 +247,19 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
         <Text size="sm" role="status" c="dimmed" mih="1.45em">
           {schedulePreview.text}
         </Text>
+        <NativeSelect
+          label="Read the whole database"
+          description="The snapshots in between are incremental. They are verified and restored like the others."
+          data={[
+            { value: '', label: 'For every snapshot' },
+            ...[...new Set([DAILY, values.fullEvery || DAILY])].map((value) => ({
+              value,
+              label: `Every ${value}`,
+            })),
+          ]}
+          maw={440}
+          {...bindField('fullEvery')}
+        />
         <Switch
           label="Continuous backup"
           description="Stores every write, for point-in-time recovery, the list of deleted objects and mass-deletion alerts."

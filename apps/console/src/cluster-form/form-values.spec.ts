@@ -36,6 +36,12 @@ describe('the cluster form', () => {
     expect(toDefinition(values, cluster)).toEqual({ ...definition, credentials: {} });
   });
 
+  it('gives a new cluster one full snapshot a day, and leaves an existing one without incremental snapshots', () => {
+    expect(toDefinition(buildInitialValues('main', undefined), undefined).fullEverySeconds).toBe(86_400);
+    const alwaysFull = { ...cluster, fullEverySeconds: undefined };
+    expect(toDefinition(buildInitialValues('main', alwaysFull), alwaysFull).fullEverySeconds).toBeUndefined();
+  });
+
   it('spreads the hourly schedules of new clusters over all minutes', () => {
     const schedules = Array.from({ length: 5000 }, () => buildInitialValues('main', undefined).cron);
     expect(new Set(schedules)).toEqual(

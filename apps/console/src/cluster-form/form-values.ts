@@ -18,19 +18,24 @@ export interface FormValues {
   readonly serverName: string;
   readonly user: string;
   readonly password: string;
+  readonly apiServerToken: string;
   readonly cron: string;
   readonly timeZone: string;
   readonly rpo: string;
   /** The interval of continuous backup. It is empty when continuous backup is off. */
   readonly interval: string;
+  /** The interval between full snapshots. It is empty when every snapshot is full. */
+  readonly fullEvery: string;
   /** `name=value` pairs. */
   readonly labels: string;
   /** The stored credentials that the user wants to remove. */
   readonly removed: readonly Credential[];
 }
 
-export type Credential = 'ca' | 'cert' | 'key' | 'password';
+export type Credential = 'ca' | 'cert' | 'key' | 'password' | 'apiServerToken';
 export type FormErrors = Partial<Record<keyof FormValues, string>>;
+
+export const DAILY = formatExactDuration(86_400);
 
 export function buildInitialValues(store: string, cluster: Cluster | undefined): FormValues {
   const formatOptionalDuration = (seconds: number | undefined): string =>
@@ -43,6 +48,7 @@ export function buildInitialValues(store: string, cluster: Cluster | undefined):
     cert: '',
     key: '',
     password: '',
+    apiServerToken: '',
     removed: [],
     serverName: cluster?.tls?.serverName ?? '',
     user: cluster?.auth?.user ?? '',
@@ -50,6 +56,7 @@ export function buildInitialValues(store: string, cluster: Cluster | undefined):
     timeZone: cluster?.schedule?.timeZone ?? 'UTC',
     rpo: formatOptionalDuration(cluster?.objectiveSeconds),
     interval: formatOptionalDuration(cluster?.followSeconds),
+    fullEvery: cluster === undefined ? DAILY : formatOptionalDuration(cluster.fullEverySeconds),
     labels: formatLabels(cluster?.labels ?? {}, '\n'),
   };
 }
@@ -124,6 +131,7 @@ export function toDefinition(values: FormValues, cluster: Cluster | undefined): 
     cert: getCredentialUpdate('cert'),
     key: getCredentialUpdate('key'),
     password: getCredentialUpdate('password'),
+    apiServerToken: getCredentialUpdate('apiServerToken'),
   };
   const hasSameCredentials =
     user === (cluster?.auth?.user ?? '') && Object.values(credentials).every((each) => each === undefined);
@@ -142,6 +150,7 @@ export function toDefinition(values: FormValues, cluster: Cluster | undefined): 
       cron.trim() === '' ? undefined : { ...cluster?.schedule, cron: cron.trim(), timeZone: timeZone.trim() },
     objectiveSeconds: parseDuration(values.rpo),
     followSeconds: parseDuration(values.interval),
+    fullEverySeconds: parseDuration(values.fullEvery),
     labels: parseLabels(values.labels),
   };
 }

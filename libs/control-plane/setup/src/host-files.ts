@@ -12,6 +12,7 @@ import { type HostFiles } from './pending-installation.ts';
 import { formatHostSettings, type HostSettings } from './host-settings.ts';
 import { listApiServerNames, type Plan, type PlannedHost } from './plan.ts';
 import { mayHostsPrune } from './protection.ts';
+import { FULL_EVERY_VARIABLE } from './full-snapshot-interval.ts';
 import { type Session } from './session.ts';
 import { SECOND_STORE_VARIABLE } from './store-access.ts';
 import { toFolderPath } from './store-address.ts';
@@ -54,6 +55,7 @@ export function buildHostFiles(
     ETCD_KLOSET_CLUSTER: cluster,
     [SECOND_STORE_VARIABLE]: storeAccess.secondAddress,
     ...(host.interval !== undefined && { ETCD_KLOSET_INTERVAL: host.interval }),
+    ...(host.fullEvery !== undefined && { [FULL_EVERY_VARIABLE]: host.fullEvery }),
     // The policy includes these values. As variables, they would override it.
     ...Object.fromEntries(
       Object.keys(host.variables)

@@ -24,6 +24,7 @@ import {
   reviveNeededSnapshots,
 } from '@etcd-kloset/retention';
 import { SetupError } from './errors.ts';
+import { FULL_EVERY_VARIABLE } from './full-snapshot-interval.ts';
 import { chooseDefaultRetention, listRulesThatHostsApply, withRetentionVariables } from './plan-retention.ts';
 import { type Plan } from './plan.ts';
 import { type Session, type StoreSurvey } from './session.ts';
@@ -175,10 +176,11 @@ function buildPolicy(
   earlier: ProtectionPolicy | undefined,
 ): ProtectionPolicy {
   const variables = Object.fromEntries(hosts.toReversed().flatMap((host) => Object.entries(host.variables)));
-  const { interval } = hosts[0]!;
+  const { interval, fullEvery } = hosts[0]!;
   const given = session.parsePolicyVariables({
     ...variables,
     ...(interval && { ETCD_KLOSET_INTERVAL: interval }),
+    ...(fullEvery && { [FULL_EVERY_VARIABLE]: fullEvery }),
   });
   // An intruder could have edited the variables, so they never shorten a stored window.
   const recoveryWindowMs = Math.max(
@@ -195,6 +197,7 @@ function buildPolicy(
   return {
     ...withPolicyValues({ ...base, massDeletion: (earlier ?? base).massDeletion }, limits),
     followIntervalMs: given.followIntervalMs ?? DEFAULT_SETUP_POLICY.followIntervalMs,
+    fullEveryMs: given.fullEveryMs,
     recoveryWindowMs,
     lock: protection.lock,
     channels: channels.map(({ name }) => name),

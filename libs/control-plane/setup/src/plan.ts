@@ -9,6 +9,7 @@ import { planNotificationChannels } from './channels.ts';
 import { type ChosenStore, chooseStore, requireCommonVariableValue } from './choose-store.ts';
 import { chooseEndpointVariables, requireUsableEndpointOptions } from './endpoint-options.ts';
 import { SetupError } from './errors.ts';
+import { chooseFullSnapshotInterval } from './full-snapshot-interval.ts';
 import { rethrowWithPolicy } from './host-policy.ts';
 import { type HostChannel, type HostRole, type HostSettings } from './host-settings.ts';
 import { type Host, requireNoForeignUnits, requireSupportedSystemd } from './hosts.ts';
@@ -36,6 +37,8 @@ export interface PlannedHost extends Host {
   readonly access: StoreAccess;
   /** The interval of continuous backup, as `follow` takes it. Undefined for the default. */
   readonly interval: string | undefined;
+  /** The interval between full snapshots, as `backup` takes it. Undefined if every snapshot is full. */
+  readonly fullEvery?: string | undefined;
 }
 
 export interface Plan {
@@ -102,6 +105,7 @@ export async function planSetup(session: Session, hosts: readonly Host[]): Promi
       access: accesses[index]!,
       interval:
         role === 'member' ? chooseFollowInterval(session, [host, ...hosts], earlierPolicy) : undefined,
+      fullEvery: role === 'member' ? chooseFullSnapshotInterval([host, ...hosts], earlierPolicy) : undefined,
     })),
     secondStore,
     bucket: detectStorageKind(address) === 's3' ? await readBucketFacts(address, session.signal) : undefined,

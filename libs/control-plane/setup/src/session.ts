@@ -111,10 +111,13 @@ export interface SetupRequest {
   readonly recallAddress: (address: string) => Promise<string | undefined>;
   /** Returns the limits that `status` applies on a host with these variables. */
   readonly parseStatusPolicy: (variables: Variables) => StatusOptions;
-  /** Returns the settings that `forget`, `prune` and `follow` take from these variables. */
-  readonly parsePolicyVariables: (
-    variables: Variables,
-  ) => Pick<ProtectionPolicy, 'retention' | 'followIntervalMs'> & { recoveryWindowMs?: number | undefined };
+  /** Returns the settings that `backup`, `forget`, `prune` and `follow` take from these variables. */
+  readonly parsePolicyVariables: (variables: Variables) => Pick<
+    ProtectionPolicy,
+    'retention' | 'followIntervalMs' | 'fullEveryMs'
+  > & {
+    recoveryWindowMs?: number | undefined;
+  };
   /** Describes the lines of a backup.env that have no effect. */
   readonly findIgnoredSettings: (text: string) => string[];
   /** Shows the plan, and rejects unless the operator confirms it. */

@@ -276,6 +276,7 @@ async function listKeysAndSpoolChangedRows(
   )
     throw new UnknownOrder(
       'several keys were written in one transaction, and their order was lost in a compaction',
+      { isRoutine: true },
     );
   return {
     liveKeys: liveParentKeyRevisions,

@@ -4,6 +4,7 @@ import {
   chunkName,
   clusterByName,
   createOwnerRing,
+  parseIdTime,
   readSnapshot,
   rotateKeys,
   type SnapshotSummary,
@@ -191,6 +192,17 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
     await etcd.etcdctl(['role', 'delete', 'reader']);
   });
 
+  it('is full after the interval even if that backup starts slightly early', async () => {
+    const { id } = await backUpFull();
+    const startAfter = (ms: number) => ({ now: () => new Date(parseIdTime(id).getTime() + ms) });
+    const fullEveryMs = 96_000;
+    expect((await backUp({ fullEveryMs, ...startAfter(92_000) })).basis?.full).toBe(id);
+    await expectFull(/^taking .*: the interval for full snapshots has passed/, {
+      fullEveryMs,
+      ...startAfter(95_000),
+    });
+  });
+
   it('falls back to a full snapshot if the previous one is unverified', async () => {
     await backUp({ proof: 'none' });
     await expectFull(/^taking .*: snapshot .* is not verified/);
@@ -204,14 +216,14 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
     await expectFull(/^taking .*: parts of snapshot .* are missing or corrupt/);
   });
 
-  it('falls back with a warning if compaction has hidden the order of writes in a transaction', async () => {
+  it('falls back without a warning if compaction has hidden the order of writes in a transaction', async () => {
     await backUpFull();
     await client.txn([
       { key: '/k/b', value: '1' },
       { key: '/k/a', value: '2' },
     ]);
     await client.compact(await client.put('/k/2', 'later'), true);
-    await expectFull(/^warning: .* several keys were written in one transaction/);
+    await expectFull(/^taking .*: several keys were written in one transaction/);
   });
 
   it('takes the order of writes in transactions from the change log', async () => {

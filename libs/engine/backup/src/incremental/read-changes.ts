@@ -119,7 +119,8 @@ export async function readVerifiedChangesSinceParent(
     const canFallBackToFullSnapshot =
       error instanceof FullSnapshotNeeded || error instanceof EtcdError || isObjectError(error);
     if (!canFallBackToFullSnapshot) throw error;
-    if (error instanceof NoUsableParent) note?.(`taking a full snapshot: ${error.message}`);
+    if (error instanceof FullSnapshotNeeded && error.isRoutine)
+      note?.(`taking a full snapshot: ${error.message}`);
     else
       warn?.(
         `taking a full snapshot, because an incremental snapshot based on ${parent.snapshot!.summary.id} failed: ${error.message}`,
@@ -325,7 +326,8 @@ async function verifyRowsUpToCompactRevision(
 
 /** @throws FullSnapshotNeeded */
 function requireLeaseCountWithinLimit(leaseCount: number): void {
-  if (leaseCount > MAX_LEASES) throw new FullSnapshotNeeded(`the cluster has more than ${MAX_LEASES} leases`);
+  if (leaseCount > MAX_LEASES)
+    throw new FullSnapshotNeeded(`the cluster has more than ${MAX_LEASES} leases`, { isRoutine: true });
 }
 
 async function readLeaseTtls(

@@ -19,6 +19,12 @@ export interface BasisSnapshot {
   readonly chunks: readonly RowChunk[];
 }
 
+/**
+ * A full snapshot is due slightly early: half an hour, for an interval of a day. Otherwise a scheduled backup that starts
+ * a second sooner than the last full one did would postpone it to the next backup.
+ */
+const DUE_SHARE = 47 / 48;
+
 /** The maximum number of rows in a parent snapshot, because its rows are compared in memory. */
 const MAX_ROWS = 2 ** 26;
 
@@ -47,7 +53,7 @@ export function requireIncrementalParent(
   if (proof !== 'proven') throw new NoUsableParent(`snapshot ${id} is not verified`);
   if (lastUnambiguousId !== undefined)
     throw new NoUsableParent(`snapshot ${id} may belong to another cluster`);
-  if (now.getTime() - parseIdTime(basis.full ?? id).getTime() >= fullEveryMs)
+  if (now.getTime() - parseIdTime(basis.full ?? id).getTime() >= fullEveryMs * DUE_SHARE)
     throw new NoUsableParent('the interval for full snapshots has passed');
   const isIntact =
     chunks.every(

@@ -67,5 +67,5 @@ export async function watchAndSpoolWrites(
 }
 
 export function tooManyChangesError(): FullSnapshotNeeded {
-  return new FullSnapshotNeeded('so much has changed that a full snapshot is cheaper');
+  return new FullSnapshotNeeded('so much has changed that a full snapshot is cheaper', { isRoutine: true });
 }

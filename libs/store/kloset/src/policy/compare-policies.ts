@@ -55,7 +55,11 @@ const keepSigned = <Value>(signed: Value): Value => signed;
 const intersect = (a: readonly string[] = [], b: readonly string[] = []): string[] =>
   a.filter((each) => b.includes(each));
 
-function defineDuration({ label, stricter, defaultMs }: DurationSetting): Setting<number | undefined> {
+function defineDuration({
+  label,
+  stricter,
+  defaultMs,
+}: Omit<DurationSetting, 'about'>): Setting<number | undefined> {
   // Without a limit, a cluster has the weakest one.
   const rank = (ms = defaultMs ?? Infinity): number =>
     stricter === 'shorter' ? -ms : stricter === 'longer' ? ms : 0;
@@ -79,6 +83,7 @@ const SETTINGS: { readonly [Name in SettingName]: Setting<ProtectionPolicy[Name]
     format: (value) => (value === true ? 'suspended' : 'none'),
     strengthen: (signed, requested) => signed && requested,
   },
+  fullEveryMs: defineDuration({ label: 'full snapshot interval', stricter: 'neither' }),
   retention: {
     label: 'retention',
     format: (rules) => (rules ? formatRulesInWords(rules) : 'keep everything'),

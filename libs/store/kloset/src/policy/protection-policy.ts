@@ -44,6 +44,8 @@ export const protectionPolicySchema = z.object({
   schedule: z.object({ cron: z.string(), timeZone: z.string(), paused: z.boolean() }).optional(),
   /** The services have stopped the cluster's backups on purpose. It counts only in a policy without an RPO. */
   suspended: z.boolean().optional(),
+  /** The interval between full snapshots that `setup` gives a new host. Without it, every snapshot is full. */
+  fullEveryMs: duration().optional(),
   /** Without rules, every snapshot is kept. */
   retention: retentionSchema.optional(),
   lock: z.object({ mode: z.enum(LOCK_SETTING.modes), days: z.number().positive() }).optional(),
