@@ -1,7 +1,7 @@
 /**
  * Measures speed and size, and compares them with other tools in the same run:
  *
- *   npm run bench [-- engine|services|follow|load|point-in-time|storage|disk|life|look|ageing|recovery|console|fleet|controller|memory|revert|revert-list] [options]
+ *   npm run bench [-- engine|services|incremental|follow|load|point-in-time|storage|disk|life|look|ageing|recovery|console|fleet|controller|memory|revert|revert-list] [options]
  *
  * Absolute timings vary between runs, so rely on the ratios.
  */
@@ -13,6 +13,7 @@ import { runCommand } from './run-command.ts';
 const DEFAULT_BENCHES = [
   'engine',
   'services',
+  'incremental',
   'follow',
   'load',
   'point-in-time',

@@ -1,24 +1,17 @@
 /**
- * Measures the cost of continuous backup and of incremental snapshots, the loss in a crash, and the pause when a member freezes.
- * A value of 0 for `--clusters`, `--hours`, `--kills` or `--freezes` skips that part.
+ * Measures the cost of following many clusters, the loss in a crash, and the pause when a member freezes.
+ * A value of 0 for `--clusters`, `--kills` or `--freezes` skips that part.
  *
  *   npm run bench -- follow [--clusters=300] [--etcds=10] [--members=1] [--interval=60] [--minutes=3] [--writes=2]
- *     [--hours=4] [--kills=50] [--freezes=6] [--megabytes=400] [--etcd=3.5]
+ *     [--kills=50] [--freezes=6] [--megabytes=400]
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { lastRuns } from '@etcd-kloset/jobs';
-import {
-  EtcdCluster,
-  type EtcdVersion,
-  fillEtcdWithKubeObjects,
-  requireEtcd,
-  requireRedis,
-} from '@etcd-kloset/testing';
+import { EtcdCluster, fillEtcdWithKubeObjects, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
 import { measureFreezes, measureKills } from './follow-faults.ts';
-import { measureIncrementalSnapshots } from './incremental-snapshots.ts';
 import { formatMegabytes, numberOption, printMeasurement } from './report.ts';
 
 const OTHERS = ['api', 'snapshot-worker', 'chunk-worker', 'storage-writer'] as const;
@@ -26,8 +19,6 @@ const OTHERS = ['api', 'snapshot-worker', 'chunk-worker', 'storage-writer'] as c
 for (const program of [['apps/cli/build.ts'], ['tools/build-services.ts', ...OTHERS, 'follower']])
   if (spawnSync(process.execPath, program, { stdio: 'inherit' }).status !== 0) process.exit(1);
 await requireEtcd('3.5', console.log);
-const hours = numberOption('hours', 4);
-if (hours > 0) await measureIncrementalSnapshots(hours, String(numberOption('etcd', 3.5)) as EtcdVersion);
 const [kills, freezes] = [numberOption('kills', 50), numberOption('freezes', 6)];
 if (kills > 0) await measureKills(kills, numberOption('megabytes', 400));
 if (freezes > 0) await measureFreezes(freezes, numberOption('megabytes', 400));

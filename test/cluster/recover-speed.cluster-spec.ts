@@ -2,38 +2,19 @@
  * Measures `recover --ssh` beside the manual procedure of the Kubernetes documentation ("Restoring an etcd cluster"), on the same cluster
  * and the same snapshot. It prints the times and asserts none.
  */
-import { randomBytes } from 'node:crypto';
 import { copyFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { requireEtcd } from '@etcd-kloset/testing';
+import { fillWithBallast } from './support/ballast.ts';
 import { type Host } from './support/hosts.ts';
 import { expectOneWorkingCluster, setUpBackups, writeMarker } from './support/recovery.ts';
 import { type TestCluster, useCluster } from './support/test-cluster.ts';
 import { waitFor } from './support/wait.ts';
 
-const MEGABYTES = Number(process.env['ETCD_KLOSET_MEGABYTES'] ?? 400);
 const ROUNDS = Number(process.env['ETCD_KLOSET_ROUNDS'] ?? 2);
-/** Each ConfigMap has 100 kB of hexadecimal text, which compresses to a half. */
-const PER_LIST = 100;
 const END_OF_PLAN = 'wait until the cluster works and is backed up';
-
-async function fill(cluster: TestCluster): Promise<void> {
-  const readSize = async (): Promise<number> =>
-    Number(await cluster.controlPlanes[0]!.sh('stat -c %s /var/lib/etcd/member/snap/db'));
-  await cluster.kubectl('create namespace ballast');
-  while ((await readSize()) < MEGABYTES * 1e6) {
-    const items = Array.from({ length: PER_LIST }, () => ({
-      apiVersion: 'v1',
-      kind: 'ConfigMap',
-      metadata: { generateName: 'data-' },
-      data: { text: randomBytes(50_000).toString('hex') },
-    }));
-    const list = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
-    await waitFor('the ballast', () => cluster.kubectl('-n ballast create --validate=false -f -', list));
-  }
-}
 
 /** Prints an event with the seconds since the procedure began. */
 type Mark = (event: string) => void;
@@ -97,7 +78,7 @@ describe('the time of a recovery', () => {
     const cluster = getCluster();
     const { share } = cluster.hosts;
     const backups = await setUpBackups(cluster);
-    await fill(cluster);
+    await fillWithBallast(cluster);
     await writeMarker(cluster, 'backed up');
     const snapshot = await backups.backUp(cluster.controlPlanes[0]!);
     await backups.json(`restore ${snapshot} --output /share/snapshot.db`);

@@ -1,3 +1,9 @@
+/**
+ * Compares hourly incremental snapshots and continuous backup with full snapshots. Each simulated hour has Kubernetes' twelve
+ * compactions. Backups run in this process, as in a service.
+ *
+ *   npm run bench -- incremental [--hours=4] [--megabytes=400] [--etcd=3.5]
+ */
 import { spawn, spawnSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
@@ -18,9 +24,13 @@ import { median } from './measured-run.ts';
 import { formatMegabytes, numberOption, printMeasurement } from './report.ts';
 
 const MEGABYTES = numberOption('megabytes', 400);
+const DAILY = { fullEveryMs: 86_400_000 };
+/** `setup` and the services also verify the change log if continuous backup is on. */
+const DAILY_WITH_CHANGE_LOG = { ...DAILY, verifyChangeLog: true };
 
-/** Compares hourly incremental snapshots and continuous backup with full snapshots. Backups run in this process, as in a service. */
-export async function measureIncrementalSnapshots(count: number, version: EtcdVersion): Promise<void> {
+await measureIncrementalSnapshots(numberOption('hours', 4), String(numberOption('etcd', 3.5)) as EtcdVersion);
+
+async function measureIncrementalSnapshots(count: number, version: EtcdVersion): Promise<void> {
   const tools = await requireEtcd(version, console.log);
   const at = await makeTestStore();
   const etcd = await EtcdCluster.start({ version, flags: ['--quota-backend-bytes=8000000000'] });
@@ -62,7 +72,10 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
       );
       return { ms: performance.now() - begun, own, served: readEtcdCpuMs() - served, received: dbSize };
     };
-    const backUp = async (cluster: string, fullEveryMs?: number): Promise<MadeCost> => {
+    const backUp = async (
+      cluster: string,
+      settings: Partial<typeof DAILY_WITH_CHANGE_LOG> = {},
+    ): Promise<MadeCost> => {
       const [served, begun, before] = [readEtcdCpuMs(), performance.now(), process.cpuUsage()];
       const connection = { endpoints: etcd.endpoints };
       const summary = await backupCluster({
@@ -70,7 +83,7 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
         ring: at.owner,
         cluster,
         connection,
-        fullEveryMs,
+        ...settings,
         warn: (sentence) => console.log(`  warning: ${sentence}`),
         stageDone: (stage, ms) => stages.push(`${stage} ${Math.round(ms)} ms`),
       });
@@ -86,31 +99,33 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
     };
     let stages: string[] = [];
     // The first backups warm up the process.
-    await backUp('light', 86_400_000);
+    await backUp('followed', DAILY_WITH_CHANGE_LOG);
+    await backUp('light', DAILY);
     await backUp('whole');
     const hours: {
       save: Cost;
       whole: MadeCost;
       light: MadeCost;
+      withChangeLog: MadeCost;
       alone: EtcdRequestTimes;
       followed: FollowerCost;
     }[] = [];
     for (let hour = 1; hour <= count; hour++) {
-      const followed = await followDuring(at, 'light', etcd.endpoints, () =>
+      const followed = await followDuring(at, 'followed', etcd.endpoints, () =>
         simulateHourOfKubeActivity(client, state),
       );
       const saved = save();
       const alone = await measureEtcdRequests(etcd.endpoints);
       const whole = await backUp('whole');
+      const withChangeLog = await backUp('followed', DAILY_WITH_CHANGE_LOG);
       stages = [];
-      const light = await backUp('light', 86_400_000);
-      const isLight = light.summary.basis?.full !== undefined;
+      const light = await backUp('light', DAILY);
       console.log(
-        `  ${hour}: etcdctl ${formatCost(saved)}\n     full        ${formatCost(whole)}\n     ${isLight ? 'incremental' : 'FULL       '} ${formatCost(light)}; ` +
+        `  ${hour}: etcdctl ${formatCost(saved)}\n     full        ${formatCost(whole)}\n     ${formatKind(withChangeLog)} ${formatCost(withChangeLog)}, with continuous backup\n     ${formatKind(light)} ${formatCost(light)}; ` +
           `${light.summary.rows.new} new rows; ${stages.join(', ')}\n     HashKV  ${Math.round(alone.hash)} ms, all keys ${Math.round(alone.list)} ms\n     continuous  ${formatMegabytes(followed.received)} in ` +
           `${followed.objects} objects of ${formatMegabytes(followed.sent)}: CPU ${Math.round(followed.own)} ms`,
       );
-      hours.push({ save: saved, whole, light, alone, followed });
+      hours.push({ save: saved, whole, light, withChangeLog, alone, followed });
     }
     const hourlyMedian = (of: (hour: (typeof hours)[number]) => number): number => median(hours.map(of));
     const ratio = (of: (cost: Cost) => number, than: 'save' | 'whole'): number =>
@@ -120,8 +135,14 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
       ratio(({ received }) => received, 'save'),
     );
     printMeasurement(
-      'time / that of etcdctl snapshot save',
+      'time of an hourly backup / that of etcdctl snapshot save',
       ratio(({ ms }) => ms, 'save'),
+      0.7,
+    );
+    printMeasurement(
+      'the same with continuous backup',
+      hourlyMedian((hour) => hour.withChangeLog.ms / hour.save.ms),
+      0.7,
     );
     printMeasurement(
       'time of one HashKV / that of etcdctl snapshot save',
@@ -165,13 +186,13 @@ export async function measureIncrementalSnapshots(count: number, version: EtcdVe
     };
     const ratios: number[] = [];
     for (let turn = 0; turn < count; turn++) {
-      await followDuring(at, 'light', etcd.endpoints, simulateHour);
+      await followDuring(at, 'followed', etcd.endpoints, simulateHour);
       // An API server asks for the value before each change, too.
       const words = ['--endpoints', etcd.endpoints[0]!, 'watch', '', '--prefix', '--prev-kv'];
       const watcher = spawn(tools.etcdctl, words, { stdio: 'ignore' });
       await simulateHour().finally(() => watcher.kill());
       ratios.push(costs.at(-2)! / costs.at(-1)!);
-      await backUp('light', 86_400_000);
+      await backUp('followed', DAILY_WITH_CHANGE_LOG);
     }
     console.log(
       `  etcd’s CPU time for an hour, alternately with a follower and a watcher: ${costs.join(', ')} ms`,
@@ -219,6 +240,10 @@ interface Cost {
 
 interface MadeCost extends Cost {
   readonly summary: SnapshotSummary;
+}
+
+function formatKind({ summary }: MadeCost): string {
+  return summary.basis?.full === undefined ? 'FULL       ' : 'incremental';
 }
 
 function formatCost({ ms, own, served, received }: Cost): string {
