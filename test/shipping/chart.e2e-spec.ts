@@ -138,7 +138,8 @@ await describeWith(
     });
 
     it('lets the services that read etcd reach API servers, for port-forwarding', async () => {
-      const objects = parseAllDocuments(await helmTemplate({})).map((each) => each.toJS() as KubeObject);
+      const manifests = await helmTemplate({ follower: { enabled: true } });
+      const objects = parseAllDocuments(manifests).map((each) => each.toJS() as KubeObject);
       const mayReachApiServer = (component: string): boolean =>
         listPods(objects).some(
           ({ labels }) =>
