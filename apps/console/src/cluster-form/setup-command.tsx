@@ -3,6 +3,7 @@ import { Button, Card, Group, NativeSelect, Stack, Text, TextInput, Title } from
 import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
 import { api } from '../api/client.ts';
+import { useIsLimitedToClusters } from '../api/session.ts';
 import { type Store } from '../api/stores.ts';
 import { downloadFile } from '../snapshot/text-viewer.tsx';
 import { Command } from '../ui/command.tsx';
@@ -14,6 +15,8 @@ export function SetupCommand({ stores }: { readonly stores: readonly Store[] }) 
   const [cluster, setCluster] = useState('');
   const [store, setStore] = useState(() => chooseDefaultStore(stores));
   const { data, error, isPending, mutate, reset } = useClusterKey(store, cluster);
+  const isTeam = useIsLimitedToClusters();
+  if (isTeam) return <Text size="sm">The hosts need a key for the store. Ask the platform team for one.</Text>;
   return (
     <Card withBorder>
       <Stack gap="sm">
