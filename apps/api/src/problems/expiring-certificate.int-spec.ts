@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { TARGET_UID } from '@etcd-kloset/platform';
+import { type ClusterRequest, TARGET_UID } from '@etcd-kloset/platform';
 import { describeWith, needs, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
 import { call, untilScanned } from '../spec-support/call.ts';
 import { startTestApi, type TestApi } from '../spec-support/test-api.ts';
@@ -39,9 +39,9 @@ await describeWith(requireRedis(), 'the remedy for an expiring certificate', (pr
     return { cert: await read('client.crt'), key: await read('client.key') };
   }
 
-  async function register(cluster: string, labels: Record<string, string> = {}): Promise<void> {
+  async function register(cluster: string, fields: Partial<ClusterRequest> = {}): Promise<void> {
     const credentials = await issueCertificate(10);
-    const body = { store: 'main', endpoints: ['https://127.0.0.1:1'], credentials, labels };
+    const body = { store: 'main', endpoints: ['https://127.0.0.1:1'], credentials, ...fields };
     await call(api, 'putCluster', 201, { params: { cluster }, body });
   }
 
@@ -63,8 +63,13 @@ await describeWith(requireRedis(), 'the remedy for an expiring certificate', (pr
     },
   );
 
+  it('says to renew on the hosts if a join job sends the certificate', async () => {
+    await register('joined', { join: { id: 'a'.repeat(32), member: 'cp1' } });
+    expect(await readRemedy('joined')).toContain('The join job then replaces the copy');
+  });
+
   it('names the Secret of a BackupTarget, because the controller would overwrite the copy', async () => {
-    await register('shop.etcd', { [TARGET_UID]: '1' });
+    await register('shop.etcd', { labels: { [TARGET_UID]: '1' } });
     expect(await readRemedy('shop.etcd')).toContain("the Secret that the BackupTarget's `tls.cert` names");
   });
 });
