@@ -1,7 +1,7 @@
 /**
  * Measures speed and size, and compares them with other tools in the same run:
  *
- *   npm run bench [-- engine|services|incremental|follow|load|point-in-time|storage|disk|life|look|ageing|recovery|console|fleet|controller|memory|revert|revert-list] [options]
+ *   npm run bench [-- engine|services|incremental|follow|load|point-in-time|storage|disk|life|look|ageing|maintenance|recovery|console|fleet|controller|memory|revert|revert-list] [options]
  *
  * Absolute timings vary between runs, so rely on the ratios.
  */
@@ -22,6 +22,7 @@ const DEFAULT_BENCHES = [
   'life',
   'look',
   'ageing',
+  'maintenance',
 ];
 // The other benchmarks run only when named, because they need a kube-apiserver, Chromium or root.
 const BENCHES = [

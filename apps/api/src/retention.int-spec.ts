@@ -128,7 +128,7 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
     const empty = (await call(api, 'readMaintenance', 200, { key: 'viewer', params: STORE })).body;
     expect(empty).toMatchObject({
       paused: false,
-      prune: { state: 'idle', everySeconds: 3600 },
+      prune: { state: 'idle', everySeconds: 86_400 },
       check: { state: 'idle' },
     });
     const params = { ...STORE, task: 'check' };

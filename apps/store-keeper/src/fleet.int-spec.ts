@@ -21,6 +21,7 @@ import {
   issueMaintenanceCredential,
   newTimestampedId,
   snapshotRecordName,
+  type SnapshotSummary,
   tableName,
 } from '@etcd-kloset/kloset';
 import {
@@ -57,11 +58,16 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
   const getFolder = (name: string): string => made.ring.getClusterId(name);
   const countObjects = (name: string, part: string): number =>
     [...bucket.objects.keys()].filter((each) => each.includes(getFolder(name)) && each.includes(part)).length;
-  const waitFor = <Result>(probe: () => Promise<Result | false | undefined> | Result | false): Promise<Result> =>
-    pollUntil<Result>(() => {
- mock.timers.tick(10);
- return probe();
- }, { intervalMs: 10, signal: AbortSignal.timeout(20_000) });
+  const waitFor = <Result>(
+    probe: () => Promise<Result | false | undefined> | Result | false,
+  ): Promise<Result> =>
+    pollUntil<Result>(
+      () => {
+        mock.timers.tick(10);
+        return probe();
+      },
+      { intervalMs: 10, signal: AbortSignal.timeout(20_000) },
+    );
 
   beforeAll(async () => void (server = await RedisServer.start(program)));
   afterAll(() => server.stop());
@@ -98,7 +104,7 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
     }
   }
 
-  async function backUp(cluster: string): Promise<void> {
+  async function backUp(cluster: string, changes: Partial<SnapshotSummary> = {}): Promise<void> {
     const folder = getFolder(cluster);
     const { digest, size, parts } = encryptTable(clusterByName(made.store, made.ring, cluster), []);
     await bucket.put(tableName(folder, digest), parts);
@@ -109,10 +115,14 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
       rows: { total: 0, new: 0 },
       buckets: [],
       chunks: { new: 0, total: 0 },
+      ...changes,
     });
     const map = { rowChunks: [], tables: [], bucketChunks: [] };
     const needs = [{ kind: 'table', digest, size }] as const;
-    await bucket.put(snapshotRecordName(folder, summary.id), encryptRecord(made.ring, folder, summary, map, needs));
+    await bucket.put(
+      snapshotRecordName(folder, summary.id),
+      encryptRecord(made.ring, folder, summary, map, needs),
+    );
   }
 
   async function startWorker(): Promise<MaintenanceProcessor> {
@@ -160,7 +170,9 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
 
   async function readNextTimesMs(task: string): Promise<number[]> {
     const { key } = new ClusterSchedule(getRedis(), 'main', task);
-    return (await getRedis().client.zmscore(key, ...names.map(getFolder))).map((score) => (score === 'inf' ? Infinity : Number(score)));
+    return (await getRedis().client.zmscore(key, ...names.map(getFolder))).map((score) =>
+      score === 'inf' ? Infinity : Number(score),
+    );
   }
 
   /** Moves the clock, wakes the schedule with the job of an older release, and waits until nothing is due. */
@@ -240,15 +252,18 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
     // The prune reaches its time of day, and deletes the first table.
     for (let run = 0; run < 5; run++) await advanceToPrune(0);
     const orphan = encryptTable(clusterByName(made.store, made.ring, names[0]!), []);
-    await bucket.put(tableName(getFolder(names[0]!), orphan.digest), orphan.parts);
+    // The next prune leaves the object alone, because it is less than a day old.
     mock.timers.tick(HOUR_MS);
+    await bucket.put(tableName(getFolder(names[0]!), orphan.digest), orphan.parts);
     await advanceToPrune(0);
     await advanceToPrune(MINUTE_MS);
     const listedAtMs = Date.now();
     await advanceToPrune(0);
     expect(countObjects(names[0]!, orphan.digest)).toBe(1);
     await advanceToPrune(0);
-    expect([countObjects(names[0]!, orphan.digest), Math.round((Date.now() - listedAtMs) / HOUR_MS)]).toEqual([0, 48]);
+    expect([countObjects(names[0]!, orphan.digest), Math.round((Date.now() - listedAtMs) / HOUR_MS)]).toEqual(
+      [0, 48],
+    );
   });
 
   it('loses no due task with the data of Redis, and repeats none', async () => {
@@ -278,15 +293,83 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
     maintenance = {};
     await startWorker();
     await waitFor(() => otherNames.every((name) => countObjects(name, '/reports/') === 1));
+    const queue = openQueue(getRedis(), clusterTasksQueue('main'));
+    await waitFor(
+      async () => (await queue.getJobCountByTypes('waiting', 'active')) === 2 * hangingNames.length,
+    );
+    await queue.close();
     expect(otherNames.map((name) => countObjects(name, '/snapshots/'))).toEqual(otherNames.map(() => 1));
     expect(await listEvents('store.checked')).toEqual([]);
 
     mock.timers.tick(2 * DAY_MS);
     await runStoreJob({ task: 'check', onlyDue: true });
     const failure = await waitFor(async () => (await lastRuns(getRedis(), 'main')).failed.check);
-    expect(failure.error).toMatchObject({ code: 'job.overdue', message: expect.stringContaining('2 of 10') as string });
+    expect(failure.error).toMatchObject({
+      code: 'job.overdue',
+      message: expect.stringContaining('2 of 10') as string,
+    });
     hanging.until.resolve();
     await waitFor(async () => (await lastRuns(getRedis(), 'main')).check);
     expect((await lastRuns(getRedis(), 'main')).failed.check).toBeUndefined();
+  });
+
+  describe('in which nothing changes', () => {
+    const listRequests = (): string[] => bucket.requests.filter((request) => request !== 'list clusters/');
+
+    /** Runs the daily tasks until the first snapshot and all that it needed are gone. */
+    async function settle(): Promise<void> {
+      await startWorker();
+      await awaitTotals();
+      for (let day = 0; day < 6; day++) await advance(DAY_MS);
+    }
+
+    it('needs few requests for each cluster, and lists the clusters once', async () => {
+      await createClusters(3);
+      await settle();
+      await stopWorkers({ flush: false });
+      maintenance = { paused: true };
+      await startWorker();
+      await advance(DAY_MS);
+      await runStoreJob({ task: 'prune' });
+      const countsByTask: Record<string, number> = {};
+      for (const task of ['prune', 'check'] as const) {
+        bucket.requests.length = 0;
+        await runStoreJob({ task });
+        countsByTask[task] = listRequests().length / names.length;
+        expect(bucket.requests.length - listRequests().length).toBe(1);
+      }
+      expect(countsByTask['prune']).toBeLessThanOrEqual(8);
+      expect(countsByTask['check']).toBeLessThanOrEqual(20);
+    });
+
+    it('forgets a snapshot when its lifetime ends', async () => {
+      names = ['requested'];
+      await backUp('requested', { keepForMs: 4.5 * DAY_MS });
+      mock.timers.tick(2 * HOUR_MS);
+      await backUp('requested');
+      await startWorker();
+      await awaitTotals();
+      const counts: number[] = [];
+      for (let day = 0; day < 5; day++) {
+        await advance(DAY_MS);
+        counts.push(countObjects('requested', '/snapshots/'));
+      }
+      expect(counts).toEqual([2, 2, 2, 2, 1]);
+    });
+
+    it('deletes the data of a failed backup once no backup can own it', async () => {
+      await createClusters(1);
+      await settle();
+      const orphan = encryptTable(clusterByName(made.store, made.ring, names[0]!), []);
+      await bucket.put(tableName(getFolder(names[0]!), orphan.digest), orphan.parts);
+      mock.timers.tick(13 * HOUR_MS);
+      await runStoreJob({ task: 'prune' });
+      const counts: number[] = [];
+      for (let day = 0; day < 3; day++) {
+        await advance(DAY_MS + 2 * HOUR_MS);
+        counts.push(countObjects(names[0]!, orphan.digest));
+      }
+      expect(counts).toEqual([1, 1, 0]);
+    });
   });
 });

@@ -11,6 +11,7 @@ import {
   resolveClusterPolicy,
   type Store,
   usesObjectLocks,
+  withReadMemo,
 } from '@etcd-kloset/kloset';
 import {
   type Boot,
@@ -122,7 +123,8 @@ export class ClusterMaintainer {
     const openCluster = (opened: Store): Cluster =>
       clusterById({ ...opened, storage: withRequestListener(opened.storage, onRequest) }, ring, folder);
     const cluster = openCluster(store);
-    const name = await findClusterName(cluster, job.cluster);
+    const reader = jobTask === 'prune' ? withReadMemo(cluster) : undefined;
+    const name = await findClusterName(reader ?? cluster, job.cluster);
     // Locks must be extended even while the definitions are unavailable.
     const definition = await registry.get(name).catch((error: unknown) => {
       if (jobTask === 'prune') throw error;
@@ -150,8 +152,9 @@ export class ClusterMaintainer {
           planConfirmedRetention(context, storeName, opened, name, definition, signal),
         // A full store cannot record a weaker policy, so the wait after that would never end.
         skipsPolicyGrace:
-          jobTask === 'prune' && (await recordPolicyUnlessFull(context, storeName, cluster, definition)),
+          reader !== undefined && (await recordPolicyUnlessFull(context, storeName, reader, definition)),
         pruneRound: facts.pruneRound,
+        reader,
       },
       isEnabled: (task, schedule) =>
         TASKS[task].job === jobTask &&

@@ -55,7 +55,7 @@ export async function runDueTasks(maintainer: Maintainer): Promise<TaskRun[]> {
     return tasks;
   };
   const found = await lookUp(maintainer, async (cluster) => {
-    const schedule = await readTaskSchedule(cluster, executor);
+    const schedule = await readTaskSchedule(maintainer.settings.reader ?? cluster, executor);
     const enabled = await listEnabledTasks(schedule);
     const due: MaintenanceTask[] = [];
     for (const task of enabled) if (await schedule.isDue(task)) due.push(task);

@@ -73,11 +73,12 @@ export async function runPruneTask(
   ring: KeyRing,
   options: NonNullable<Parameters<typeof prune>[2]>,
   warn: Warn,
+  examined?: TaskResult['examined'],
 ): ReturnType<typeof prune> {
   const result = await prune(store, ring, options);
   for (const { cluster, stopped } of options.dryRun === true ? [] : result.clusters) {
     const failure = stopped && toTaskFailure(stopped);
-    await storeTaskResult(clusterById(store, ring, cluster), 'prune', { failure }, warn);
+    await storeTaskResult(clusterById(store, ring, cluster), 'prune', { failure, examined }, warn);
   }
   return result;
 }

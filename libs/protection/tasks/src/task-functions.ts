@@ -5,10 +5,14 @@ import {
   type CheckResult,
   type Cluster,
   type ClusterOverrides,
+  type FolderState,
   type PrunedCluster,
   type PruneRound,
+  readFolderState,
   resolveClusterPolicy,
   withMarkersBufferedIfFull,
+  withMemoryCache,
+  withReadMemo,
   withSharedChangeLogReads,
 } from '@etcd-kloset/kloset';
 import { type ForgetOptions, type ForgetPlan, planForget } from '@etcd-kloset/retention';
@@ -19,6 +23,7 @@ import {
   runLockTask,
   runPruneTask,
   runRetentionTask,
+  storeTaskResult,
   type TaskFailure,
   toTaskFailure,
 } from './run-tasks.ts';
@@ -42,6 +47,8 @@ export interface TaskSettings extends Pick<ForgetOptions, 'labels'> {
   /** See `RetentionPruneOptions`. */
   readonly skipsPolicyGrace?: boolean;
   readonly pruneRound?: PruneRound;
+  /** A handle from `withReadMemo` with which the caller has just read the cluster. */
+  readonly reader?: Cluster | undefined;
 }
 
 export interface TaskContext {
@@ -72,8 +79,8 @@ type TaskFunction = (
 export const TASK_FUNCTIONS: Readonly<Record<MaintenanceTask, TaskFunction>> = {
   locks: extendLocks,
   replication: replicate,
-  retention: applyRetention,
-  prune,
+  retention: (cluster, context) => pruneIfChanged(cluster, context, true),
+  prune: (cluster, context) => pruneIfChanged(cluster, context, false),
   check,
   drill,
 };
@@ -98,29 +105,69 @@ async function replicate(_cluster: Cluster, { settings }: TaskContext): Promise<
   return { failure: { code: 'copy.incomplete', message: 'some backups could not be copied' } };
 }
 
-async function applyRetention(opened: Cluster, context: TaskContext): Promise<TaskOutcome> {
+/**
+ * Retention is planned even for an unchanged folder, because snapshots also expire as time passes. That plan may rely on
+ * a checkpoint, so it is used only if it changes nothing.
+ */
+async function pruneIfChanged(
+  opened: Cluster,
+  context: TaskContext,
+  appliesRetention: boolean,
+): Promise<TaskOutcome> {
   const { settings, report, signal } = context;
-  const { overrides, labels, dryRun = false } = settings;
+  const reader = settings.reader ?? withReadMemo(opened);
+  const state = settings.dryRun === true ? undefined : await readFolderState(reader, signal);
+  if (state?.unchangedSince !== undefined) {
+    const plan = appliesRetention ? await planRetention(reader, context) : undefined;
+    if (plan === undefined || isWithoutEffect(plan)) {
+      if (plan !== undefined) await runRetentionTask(plan, report.warn, signal);
+      await storeTaskResult(reader, 'prune', { examined: state.unchangedSince }, report.warn);
+      report.note('nothing has changed or expired since the last prune');
+      return { storesResult: true, plan };
+    }
+  }
+  const cluster = { ...opened, store: withMemoryCache(opened.store) };
+  return (appliesRetention ? applyRetention : prune)(cluster, context, state);
+}
+
+function isWithoutEffect({ decisions, revivedIds, incidents, unreadable }: ForgetPlan): boolean {
+  return (
+    decisions.every(({ keep }) => keep) && revivedIds.length + incidents.length + unreadable.length === 0
+  );
+}
+
+function planRetention(cluster: Cluster, { settings, signal }: TaskContext): Promise<ForgetPlan | undefined> {
+  const { overrides, labels } = settings;
+  return settings.planRetention?.(cluster) ?? planForget(cluster, { overrides, labels, signal });
+}
+
+async function applyRetention(
+  opened: Cluster,
+  context: TaskContext,
+  state: FolderState | undefined,
+): Promise<TaskOutcome> {
+  const { settings, report, signal } = context;
+  const { overrides, dryRun = false } = settings;
   const cluster = { ...opened, store: withMarkersBufferedIfFull(withSharedChangeLogReads(opened.store)) };
-  const plan = await (settings.planRetention?.(cluster) ??
-    planForget(cluster, { overrides, labels, signal }));
-  if (plan === undefined) return prune(cluster, context);
+  const plan = await planRetention(cluster, context);
+  if (plan === undefined) return prune(cluster, context, state);
   const forgottenIds = dryRun ? [] : await runRetentionTask(plan, report.warn, signal);
   report.note(`forgot ${formatCountWithNoun(forgottenIds.length, 'snapshot')}`);
   for (const id of plan.unreadable) report.warn(`snapshot ${id} cannot be read, so it is kept`);
   const source = resolveClusterPolicy(cluster, plan.stored, overrides).findSource('retention');
   const skipsPolicyGrace = settings.skipsPolicyGrace === true || source === 'variable' || source === 'host';
-  const outcome = await prune(cluster, { ...context, settings: { ...settings, skipsPolicyGrace } });
+  const outcome = await prune(cluster, { ...context, settings: { ...settings, skipsPolicyGrace } }, state);
   return { ...outcome, plan, forgottenIds };
 }
 
 async function prune(
   { store, ring, id }: Cluster,
   { settings, report, signal }: TaskContext,
+  state: FolderState | undefined,
 ): Promise<TaskOutcome> {
   const { overrides, dryRun = false, skipsPolicyGrace, pruneRound: round } = settings;
   const options = { clusterIds: new Set([id]), overrides, dryRun, skipsPolicyGrace, round, signal };
-  const pruned = (await runPruneTask(store, ring, options, report.warn)).clusters[0]!;
+  const pruned = (await runPruneTask(store, ring, options, report.warn, state?.current)).clusters[0]!;
   for (const warning of pruned.warnings) if (warning !== pruned.stopped?.message) report.warn(warning);
   report.note(
     `${dryRun ? 'would remove' : 'removed'} ${formatCountWithNoun(pruned.removed.length, 'snapshot')} and ${formatCountWithNoun(pruned.freed.objects, 'object')}`,

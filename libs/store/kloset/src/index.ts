@@ -602,6 +602,8 @@ export {
   PIN_ENTRY,
 } from './markers/snapshot-decisions.ts';
 export { type PruneOptions, type PruneReport, type PruneRound, pruneStore } from './prune/prune.ts';
+export { type FolderState, readFolderState } from './prune/unchanged-folder.ts';
+export { withMemoryCache } from './cache/memory-cache.ts';
 export { type DecidePrune } from './prune/prune-decision.ts';
 export { type DecideLocks } from './locks/plan-cluster-locks.ts';
 export { readSnapshotHistory, type SnapshotHistory } from './snapshots/snapshot-history.ts';

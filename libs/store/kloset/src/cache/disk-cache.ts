@@ -39,7 +39,7 @@ const CACHED_KINDS: ReadonlySet<ObjectKind> = new Set<ObjectKind>([
 /** Entries that hold only the first part of an object. */
 const PARTIAL_OBJECTS = /\/(key-sections|followed-heads)\//;
 
-function isCacheable(name: string): boolean {
+export function isCacheable(name: string): boolean {
   return (
     isSummariesOrKeyListEntry(name) ||
     PARTIAL_OBJECTS.test(name) ||

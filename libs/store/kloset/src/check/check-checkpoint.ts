@@ -2,7 +2,12 @@ import { mapConcurrently } from '@etcd-kloset/timing';
 import { type Cluster, MAX_RECORD_BYTES } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { parseObjectName } from '../format/object-names.ts';
-import { type CheckpointCopy, readNewestCheckpoint, toCopiedContent } from '../journal/checkpoint-entry.ts';
+import {
+  type CheckpointCopy,
+  isIntactJournalCopy,
+  readNewestCheckpoint,
+  toCopiedContent,
+} from '../journal/checkpoint-entry.ts';
 import { type JournalObject } from '../journal/journal.ts';
 import { readObject } from '../store/read-object.ts';
 import { addFinding, type ClusterCheck } from './cluster-check-state.ts';
@@ -21,14 +26,17 @@ export async function checkNewestCheckpoint(
   const { storage, options } = check;
   const checkpoint = await readNewestCheckpoint(cluster, journal);
   if (checkpoint === undefined) return;
-  const isWrong = async ({ name, size, modified, content, epoch }: CheckpointCopy): Promise<boolean> => {
+  const isWrong = async (copy: CheckpointCopy): Promise<boolean> => {
+    const { name, size, modified, content, epoch } = copy;
     const { kind, cluster: clusterId } = parseObjectName(name);
-    if (kind === 'unknown' || clusterId !== cluster.id) return false;
+    if (kind === 'unknown' || clusterId !== cluster.id || isIntactJournalCopy(copy)) return false;
     const maxBytes = Math.min(size, MAX_RECORD_BYTES);
-    const expected = await ignoreObjectError(
-      readObject({ storage }, name, maxBytes, (bytes) => toCopiedContent(name, bytes), options.signal),
-      options.signal,
-    );
+    const expected =
+      check.readContents.get(name) ??
+      (await ignoreObjectError(
+        readObject({ storage }, name, maxBytes, (bytes) => toCopiedContent(name, bytes), options.signal),
+        options.signal,
+      ));
     if (expected === undefined || (expected.content === content && expected.epoch === epoch)) return false;
     // Readers ignore the copy of an object that has been written again since.
     return (await storage.stat(name))?.modified.getTime() === modified;

@@ -62,6 +62,7 @@ import { createNeededObjectIndex } from './needed-objects.ts';
 import { warnAboutUnconfirmedDamageNotes, writeDamageNotes } from './note-damage.ts';
 import { type Survey, withDeletedObjects } from './list-store-contents.ts';
 import { type Report } from './findings.ts';
+import { COPIED_KINDS, toCopiedSummary } from '../journal/checkpoint-entry.ts';
 import { checkJournal } from './check-journal.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
 import { checkTampering } from './check-tampering.ts';
@@ -126,6 +127,7 @@ export async function checkCluster(
       lastReport?.found.some(({ object }) => object.startsWith(changeLogPrefix(id))) === true,
     removed: deletedObjectsByName,
     neededObjects: createNeededObjectIndex(),
+    readContents: new Map(),
     findings: new Map(),
     frozenObjectNames: new Set(),
   };
@@ -252,6 +254,8 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
         cluster !== undefined
           ? decryptUnlessKeyTooOld(check, () => verifyAndDecryptMarker(cluster, kind, each, bytes))
           : undefined;
+      if (COPIED_KINDS.has(kind))
+        check.readContents.set(markerName(id, kind, each), { content: bytes.toString('base64') });
       if (marker !== undefined && kind === 'incomplete' && !isClearedMarker(marker))
         knownDamage.incomplete.set(each, new Set(parseIncompleteMarker(marker)?.objects));
     });
@@ -294,6 +298,7 @@ async function checkWithKey(check: ClusterCheck, cluster: Cluster): Promise<read
     check,
     (snapshotId, record) => decryptSummaryAndEffectiveMap(check, cluster, snapshotId, record),
     (snapshotId, record, content) => {
+      check.readContents.set(snapshotRecordName(check.id, snapshotId), toCopiedSummary(record));
       reportIfMadeWithRetiredKey(check, cluster, snapshotId, record);
       checkSnapshotMap(check, snapshotId, record, content, chunkClaims);
       if (content === undefined) return;

@@ -8,6 +8,7 @@ import {
   type Replacements,
 } from '../damage/replaced-object-markers.ts';
 import { type CheckOptions, type CheckProblem } from './check-types.ts';
+import { type CheckpointCopy } from '../journal/checkpoint-entry.ts';
 import { type NeededObjectIndex } from './needed-objects.ts';
 import { type Finding, type Report } from './findings.ts';
 import { type SnapshotMap } from '../format/snapshot-map.ts';
@@ -40,6 +41,8 @@ export interface ClusterCheck {
    */
   readonly incomplete: Map<string, ReadonlySet<string>>;
   readonly neededObjects: NeededObjectIndex;
+  /** What a checkpoint must say about the records and markers that this check has read, by object name. */
+  readonly readContents: Map<string, Pick<CheckpointCopy, 'content' | 'epoch'>>;
   /** By object name. Only the first finding for an object is kept, because it is the most specific. */
   readonly findings: Map<string, Finding>;
   /** The names of objects that were skipped because they are in cold storage. */

@@ -6,20 +6,21 @@
  * - The listing decides which objects exist. A copy applies only to a listed object with the same name, size and time.
  * - A marker is signed and a journal entry is named by its digest, so readers verify a copy like its original.
  * - A restore compares the summaries and markers that its choice depends on with the store (see confirm-restore-point.ts).
- * - Monitors, and commands that change a store, use no checkpoint.
+ * - Monitors use no checkpoint, and nothing is forgotten or deleted on the basis of one.
  */
 import * as z from 'zod';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { journalPrefix, type ObjectKind, parseObjectName } from '../format/object-names.ts';
 import {
+  isIntactJournalEntry,
   type JournalEntryType,
   type JournalObject,
   listJournal,
   readJournalEntries,
   requireIntactJournalEntry,
 } from './journal.ts';
-import { parseSnapshotRecord } from '../objects/snapshot-record.ts';
+import { parseSnapshotRecord, type PlainRecord } from '../objects/snapshot-record.ts';
 import { readThroughMemo } from '../store/read-memo.ts';
 import { verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
 
@@ -58,8 +59,21 @@ export function toCopiedContent(name: string, bytes: Buffer): Pick<CheckpointCop
   if (kind === 'journal') requireIntactJournalEntry(bytes, name);
   else verifyAndStripChecksumTrailer(bytes, name);
   if (kind !== 'snapshot') return { content: bytes.toString('base64') };
-  const { epoch, encryptedSummary } = parseSnapshotRecord(bytes, name);
+  return toCopiedSummary(parseSnapshotRecord(bytes, name));
+}
+
+export function toCopiedSummary({
+  epoch,
+  encryptedSummary,
+}: PlainRecord): Pick<CheckpointCopy, 'content' | 'epoch'> {
   return { content: Buffer.from(encryptedSummary).toString('base64'), epoch };
+}
+
+/** Whether the copy is that of a journal entry, and matches the digest in its name. Its original then needs no request. */
+export function isIntactJournalCopy({ name, content }: CheckpointCopy): boolean {
+  return (
+    parseObjectName(name).kind === 'journal' && isIntactJournalEntry(Buffer.from(content, 'base64'), name)
+  );
 }
 
 /** Returns undefined if there is no checkpoint, or if the newest is unusable. @throws StorageError */

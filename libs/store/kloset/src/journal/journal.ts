@@ -268,11 +268,15 @@ export function readEncryptedJournalEntry(
 
 /** Verifies an entry's bytes against its name. This needs no key. @throws `object.rotten` */
 export function requireIntactJournalEntry(bytes: Uint8Array, name: string): void {
-  if (name.endsWith(computeDigest(bytes))) return;
+  if (isIntactJournalEntry(bytes, name)) return;
   throw new KlosetStoreError('object.rotten', `${name} is damaged: its SHA-256 does not match its name.`, {
     advice: REPAIR_ADVICE,
     context: { object: name },
   });
+}
+
+export function isIntactJournalEntry(bytes: Uint8Array, name: string): boolean {
+  return name.endsWith(computeDigest(bytes));
 }
 
 function computeDigest(bytes: Uint8Array): string {

@@ -16,6 +16,8 @@ const resultSchema = z.object({
   failure: z.object({ code: z.string(), message: z.string(), advice: z.string().optional() }).optional(),
   /** After retention: the snapshots that it has forgotten. */
   forgotten: z.array(z.string()).optional(),
+  /** After a prune: when the last complete prune started, and the digest of the folder's listing at that time. */
+  examined: z.object({ at: z.iso.datetime(), listing: z.string() }).optional(),
   /** After a lock extension: every object that the cluster's restore points need is locked until this time. */
   protectedUntil: z.iso.datetime().optional(),
   /** After replication by the services: a target may lack these snapshots, and all that are not older than `since`. */

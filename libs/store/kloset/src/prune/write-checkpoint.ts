@@ -8,6 +8,7 @@ import {
   CHECKPOINT_ENTRY,
   type CheckpointCopy,
   COPIED_KINDS,
+  isIntactJournalCopy,
   readNewestCheckpoint,
   toCopiedContent,
 } from '../journal/checkpoint-entry.ts';
@@ -23,8 +24,8 @@ const MAX_BYTES = 8 * 1024 * 1024;
 const READ_CONCURRENCY = 16;
 
 /**
- * Writes a checkpoint if the newest one lacks many objects, or differs from any. It copies the objects themselves and
- * never an earlier checkpoint, so a forged copy does not spread.
+ * Writes a checkpoint if the newest one lacks many objects, or differs from any. It takes only journal entries
+ * from the earlier checkpoint, because their names verify them, so a forged copy does not spread.
  *
  * @param folderObjects a listing of the cluster's folder
  * @throws StorageError; the signal's reason
@@ -42,9 +43,13 @@ export async function writeCheckpointIfDue(
     .sort((a, b) => a.size - b.size)
     .filter(({ size }) => (totalBytes += size) <= MAX_BYTES);
   const copies = (
-    await mapConcurrently(originals, READ_CONCURRENCY, (original) =>
-      ignoreObjectError(readCopy(cluster, original, signal), signal),
-    )
+    await mapConcurrently(originals, READ_CONCURRENCY, async (original) => {
+      const copy = previous?.copies.get(original.name);
+      const isCurrent = copy?.size === original.size && copy.modified === +original.modified;
+      return isCurrent && isIntactJournalCopy(copy)
+        ? copy
+        : ignoreObjectError(readCopy(cluster, original, signal), signal);
+    })
   ).filter((copy) => copy !== undefined);
   const newCopies = copies.filter((copy) => !isDeepStrictEqual(copy, previous?.copies.get(copy.name)));
   if (newCopies.length >= MIN_SAVED_REQUESTS || newCopies.some(({ name }) => previous?.copies.has(name)))
