@@ -8,8 +8,15 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bodyOf } from '@etcd-kloset/client';
-import { copiesQueue, keys, lastEventId, queueDepths, readEvents } from '@etcd-kloset/jobs/internal';
-import { clusterByName, listJournal } from '@etcd-kloset/kloset';
+import {
+  type CloudEvent,
+  copiesQueue,
+  keys,
+  lastEventId,
+  queueDepths,
+  readEvents,
+} from '@etcd-kloset/jobs/internal';
+import { clusterByName, clusterPrefix, listJournal } from '@etcd-kloset/kloset';
 import { reserveFreePorts } from '@etcd-kloset/testing';
 import { mapConcurrently, MINUTE_MS } from '@etcd-kloset/timing';
 import { openAsOwner } from '../../e2e/support/open-as-owner.ts';
@@ -154,8 +161,10 @@ async function maintenance(): Promise<void> {
   printCost('the first prune and check of a cluster, including the idle work', figures.maintenance);
   const { store, ring } = await openAsOwner(installation.stores.main);
   const hasResults = await mapConcurrently(NAMES, 8, async (name) => {
-    const journal = await listJournal(clusterByName(store, ring, name));
-    return tasks.every((task) => journal.some(({ type }) => type === task));
+    const cluster = clusterByName(store, ring, name);
+    // A check that passes stores a report, and no journal entry.
+    const reportsFolder = path.join(installation.stores.main.folder, clusterPrefix(cluster.id), 'reports');
+    return existsSync(reportsFolder) && (await listJournal(cluster)).some(({ type }) => type === 'prune');
   });
   await store.storage.close();
   printMeasurement(
@@ -358,12 +367,11 @@ async function backUp(names: readonly string[]): Promise<void> {
   const reading = new AbortController();
   const events = readEvents(redis, { from: await lastEventId(redis), signal: reading.signal, pauseMs: 500 });
   const reader = (async (): Promise<void> => {
-    for await (const {
-      event: { type, data },
-    } of events) {
-      if (type === 'backup.committed' && 'proof' in data && data.proof === 'proven')
-        waiting.delete(data.cluster);
-      if (type === 'backup.failed') console.log('  a backup has failed:', JSON.stringify(data));
+    for await (const { event } of events) {
+      if (event.type === 'backup.failed') console.log('  a backup has failed:', JSON.stringify(event.data));
+      if (event.type !== 'backup.committed') continue;
+      const { cluster, result } = (event as CloudEvent<'backup.committed'>).data;
+      if (result.proof === 'proven') waiting.delete(cluster);
     }
   })().catch(
     (error: unknown) => reading.signal.aborted || console.log('  the events cannot be read:', error),
