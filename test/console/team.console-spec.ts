@@ -4,6 +4,7 @@ import { bodyOf } from '@etcd-kloset/client';
 import { newApiKey } from '@etcd-kloset/platform';
 import { describeWith, EtcdCluster, RedisServer } from '@etcd-kloset/testing';
 import { type Page } from 'playwright-core';
+import { runJson } from '../e2e/support/command.ts';
 import { backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
 import { findAccessibilityProblems, goTo, listHighlightedButtons, PHONE } from './support/browser.ts';
 import { useEmptyInstall } from './support/describe-console.ts';
@@ -64,6 +65,17 @@ await describeWith(requirePrograms(), 'the console of a team after a mass deleti
     await visit(page, 'clusters/prod?recovery=latest', `--api ${PUBLIC_URL} --cluster prod`);
     expect(await readPage(page)).not.toContain('--key-file');
     await visit(page, 'clusters/prod/changes', 'The newest stored write is from');
+  });
+
+  it('hands out a temporary key with which the command line reads the cluster', async () => {
+    const page = await install.open(OPERATOR.token);
+    await goTo(page, 'clusters/prod?recovery=latest');
+    await page.getByRole('button', { name: 'Get a temporary key' }).click();
+    const command = await page.getByRole('dialog').locator('pre').innerText();
+    expect(await findAccessibilityProblems(page)).toEqual([]);
+    const env = { ETCD_KLOSET_API_KEY: /ekt_\S+/.exec(command)![0] };
+    const words = ['snapshots', '--api', install.services.address, '--cluster', 'prod'];
+    expect(await runJson(words, env)).toHaveLength(2);
   });
 
   it('offers no list that the API cannot read without the owner key, and says who runs the commands', async () => {

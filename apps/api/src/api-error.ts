@@ -33,6 +33,10 @@ export type ApiErrorCode =
   | 'auth.sign-in-failed'
   /** The user is in none of the configured groups. */
   | 'auth.no-group'
+  /** Only a signed-in browser gets a temporary key. */
+  | 'auth.no-session'
+  /** The token of a store session is missing, has expired, or belongs to another key or cluster. */
+  | 'auth.session-expired'
   /** The configuration names no provider of OpenID Connect. */
   | 'openid.none'
   /** The OpenID Connect provider is unavailable or sent an invalid response. */

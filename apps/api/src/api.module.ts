@@ -19,6 +19,7 @@ import { RedisModule } from './redis/redis.module.ts';
 import { RequestsModule } from './requests/requests.module.ts';
 import { SchedulesModule } from './schedules/schedules.module.ts';
 import { SnapshotsModule } from './snapshots/snapshots.module.ts';
+import { StoreSessionsModule } from './store-sessions/store-sessions.module.ts';
 import { StoresModule } from './stores/stores.module.ts';
 import { ThawsModule } from './thaws/thaws.module.ts';
 import { WebhooksModule } from './webhooks/webhooks.module.ts';
@@ -46,6 +47,7 @@ import { TicketsModule } from './tickets/tickets.module.ts';
     IncidentsModule,
     RecoveryModule,
     TicketsModule,
+    StoreSessionsModule,
     ThawsModule,
     MaintenanceModule,
     StoresModule,

@@ -30,10 +30,10 @@ const MALFORMED = ['http.malformed', 'http.bad-parameter', 'http.bad-body', 'htt
 
 /**
  * Expected refusals: the fixtures are a configured cluster and a job that has not failed, and no copy, dead
- * letter, key, ticket, problem, provider or snapshot from an example exists.
+ * letter, key, ticket, session, problem, provider or snapshot from an example exists.
  */
 const REFUSED =
-  'createCluster deleteCluster patchCluster putCluster checkJoin joinCluster acknowledgeProblem confirmIncidents retryJob retryCopy buildRestoreManifest downloadWithTicket pauseSchedule retryDeadLetter testWebhook beginOpenId beginSession finishOpenId'.split(
+  'createCluster deleteCluster patchCluster putCluster checkJoin joinCluster acknowledgeProblem confirmIncidents retryJob retryCopy buildRestoreManifest downloadWithTicket createTemporaryKey deriveChunkKeys queryStoredObjects readStoredObject recordStoreAccess retrieveStoredObject pauseSchedule retryDeadLetter testWebhook beginOpenId beginSession finishOpenId'.split(
     ' ',
   );
 

@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { type AccessRecord } from '@etcd-kloset/kloset';
 
-export interface UsedBackup extends Pick<AccessRecord, 'snapshot' | 'revision'> {
+export interface UsedBackup extends Pick<AccessRecord, 'snapshot' | 'revision' | 'session'> {
   readonly cluster: string;
   /** The store that serves the request. */
   readonly store: string;

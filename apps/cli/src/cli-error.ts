@@ -9,6 +9,8 @@ type CliErrorCode =
   | 'restore-job.download-failed'
   /** The data that the Job of a RestoreRun wrote or checked is not the planned one. */
   | 'restore-job.not-verified'
+  /** The server at the address in `--api` is not the API of etcd-kloset. */
+  | 'api.other-server'
   /** No key matches the selection. */
   | 'export.nothing'
   /** No snapshot has the given labels. */

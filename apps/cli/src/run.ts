@@ -22,6 +22,7 @@ import { buildProgram, CommanderError, isHelpOrVersion } from './program.ts';
 import type { RememberedOptions } from './remembered/remembered-options.ts';
 import { UsageError } from './usage-error.ts';
 import { PROGRAM } from './version.ts';
+import { needsStoreError, usesApi } from './options/store-or-api.ts';
 
 export interface Host {
   /** Answers to questions, or the data for `import -`. Default: there is no input. */
@@ -65,6 +66,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
       (warning) => settingWarnings.push(warning),
     );
     const remembered = await recallCluster(definition, parsedCommand, environment);
+    requireStoreIfApiIsUnsupported(definition, parsedCommand, environment, remembered);
     const resolvedOptions = resolveOptions(
       definition.options,
       parsedCommand,
@@ -91,6 +93,7 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
         const { followRoster } = await import('./remembered/current-hosts.ts');
         values['ssh'] = await followRoster(remembered.rosterEntry, {
           values,
+          words,
           sourceOf,
           environment,
           report,
@@ -122,6 +125,8 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
       if (isHelpOrVersion(error)) return 0;
       // No command was given. The help has been printed, so no error message is needed.
       if (error.code === 'commander.help') return 2;
+      if (/^error: unknown option '--api(-key-file)?['=]/.test(error.message))
+        return reportFailure(needsStoreError(findCommandPath(words, program).join(' ')));
       return reportFailure(
         new UsageError(
           formatParserError(error),
@@ -149,8 +154,11 @@ async function addHostVariablesIfNoStoreGiven(
   environment: Environment,
   warn: (sentence: string) => void,
 ): Promise<Environment> {
-  const isStoreSpecified =
-    parsedCommand.getOptionValue('store') !== undefined || Boolean(environment[toEnvVariableName('store')]);
+  const isStoreSpecified = ['store', 'api'].some(
+    (name) =>
+      name in options &&
+      (parsedCommand.getOptionValue(name) !== undefined || Boolean(environment[toEnvVariableName(name)])),
+  );
   const unitFile = environment['ETCD_KLOSET_UNIT_ENV_FILE'] || undefined;
   if (options['store']?.required !== true || (isStoreSpecified && unitFile === undefined)) return environment;
   const hostVariables = await (
@@ -167,11 +175,34 @@ async function recallCluster(
   environment: Environment,
 ): Promise<RememberedOptions | undefined> {
   const { options } = definition;
-  const given = (name: string): unknown =>
-    options[name] && readGivenOption(name, options[name], parsedCommand, environment)?.value;
   if (!('store' in options && 'cluster' in options)) return undefined;
+  const read = (name: string): ReturnType<typeof readGivenOption> =>
+    options[name] && readGivenOption(name, options[name], parsedCommand, environment);
+  const addressOption = usesApi((name) => read(name)?.source ?? 'default') ? 'api' : 'store';
+  const given = (name: string): unknown => read(name === 'store' ? addressOption : name)?.value;
   const { findRememberedOptions } = await import('./remembered/remembered-options.ts');
-  return findRememberedOptions(definition, given, environment);
+  const remembered = await findRememberedOptions(definition, given, environment);
+  // A key in the environment, such as a temporary one, takes precedence over the remembered file.
+  return remembered && environment[toEnvVariableName('apiKey')]
+    ? { ...remembered, values: { ...remembered.values, apiKeyFile: undefined } }
+    : remembered;
+}
+
+/** A team that has only the API's address must not be asked for a store without an explanation. */
+function requireStoreIfApiIsUnsupported(
+  { name, options }: CommandDefinition,
+  parsedCommand: Command,
+  environment: Environment,
+  remembered: RememberedOptions | undefined,
+): void {
+  if ('api' in options || options['store']?.required !== true) return;
+  const store =
+    readGivenOption('store', options['store'], parsedCommand, environment) ?? remembered?.values['store'];
+  if (
+    store === undefined &&
+    (remembered?.values['api'] ?? environment[toEnvVariableName('api')] ?? '') !== ''
+  )
+    throw needsStoreError(name);
 }
 
 /** Prompts go to standard error, so that they are visible when standard output is redirected. */

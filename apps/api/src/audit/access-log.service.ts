@@ -58,7 +58,7 @@ export class AccessLogService {
     backup: UsedBackup,
     { action, detail }: Pick<AccessRecord, 'action' | 'detail'>,
   ): Promise<boolean> {
-    const { cluster, store, snapshot, revision } = backup;
+    const { cluster, store, snapshot, revision, session } = backup;
     this.log(actor, { ...backup, action, detail });
     let error: unknown;
     const warn = (cause: unknown): undefined => void (error = cause);
@@ -68,6 +68,7 @@ export class AccessLogService {
       detail: home === store ? detail : `${detail}, from the store ${store}`,
       snapshot,
       revision,
+      session,
     };
     for (const name of new Set([...(this.storeIndex.get(home)?.error === undefined ? [home] : []), store])) {
       const entryId = await this.boot.stores

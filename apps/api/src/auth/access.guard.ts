@@ -32,7 +32,8 @@ export class AccessGuard implements CanActivate {
       );
     } else {
       requestContext.principal = await this.auth.authenticateOrThrottle(request);
-      await this.rateLimits.chargeCaller(requestContext.principal, httpContext.getResponse<Response>());
+      if (route.uncounted !== true)
+        await this.rateLimits.chargeCaller(requestContext.principal, httpContext.getResponse<Response>());
       requireAccess(requestContext.principal, route.role, route);
     }
     return true;

@@ -17,6 +17,6 @@ import { SessionsService } from './sessions.service.ts';
     RateLimitService,
     { provide: APP_GUARD, useClass: AccessGuard },
   ],
-  exports: [AuthService, RateLimitService],
+  exports: [AuthService, RateLimitService, SessionsService],
 })
 export class AuthModule {}

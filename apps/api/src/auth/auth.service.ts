@@ -6,7 +6,8 @@ import { type JoinCaller } from '../http/operation.ts';
 import { ApiKeysService } from './api-keys.service.ts';
 import { type OpenId, createOpenIdSignIn } from './openid.ts';
 import { RateLimitService } from './rate-limit.service.ts';
-import { type Session, SessionsService } from './sessions.service.ts';
+import { TEMPORARY_KEY_PREFIX, type Session, SessionsService } from './sessions.service.ts';
+import { getRequestContext } from '../http/operation.ts';
 
 /** The authenticated sender of a request. */
 export interface Caller {
@@ -46,8 +47,28 @@ export class AuthService {
     }
     const bearerToken = readBearerToken(request);
     const principal = bearerToken === undefined ? undefined : this.apiKeys.authenticate(bearerToken);
+    if (principal === undefined && bearerToken?.startsWith(TEMPORARY_KEY_PREFIX) === true)
+      return this.#identifyByTemporaryKey(bearerToken, request);
     if (principal === undefined) throw unauthenticatedError(bearerToken === undefined ? NO_KEY : WRONG_KEY);
     return { principal };
+  }
+
+  async #identifyByTemporaryKey(key: string, request: Request): Promise<Caller> {
+    const caller = await this.sessions.findTemporaryKey(key);
+    const { route } = getRequestContext(request);
+    if (
+      route?.acceptsTemporaryKey === true &&
+      caller !== undefined &&
+      caller.cluster === request.params['cluster']
+    )
+      return caller;
+    throw new PlatformError(
+      'auth.unauthenticated',
+      caller === undefined
+        ? 'The temporary key has expired, or its session has ended.'
+        : `The temporary key is valid only for commands with --api and --cluster ${caller.cluster}.`,
+      { advice: 'Create a new one on the cluster’s page of the console.' },
+    );
   }
 
   /** For pages that a browser opens: the key may also be the password of HTTP basic authentication. */

@@ -1,9 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { keys as names, type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { type Boot, type Principal, BOOT, combineGroupPermissions } from '@etcd-kloset/platform';
+import { hasRole, type Boot, type Principal, BOOT, combineGroupPermissions } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { type CookieOptions, type Request, type Response } from 'express';
 import { LRUCache } from 'lru-cache';
+import { HOUR_MS } from '@etcd-kloset/timing';
 import { RedisMonitor, REDIS } from '../redis/redis-monitor.ts';
 import { ApiKeysService } from './api-keys.service.ts';
 import { readCookie } from './cookies.ts';
@@ -20,7 +21,12 @@ export interface Session {
 /** The owner of a session: an API key, identified by its hash, or an OpenID Connect user. */
 export type Holder = { readonly hash: string } | Person;
 
+type SessionClaims = { readonly jti: string; readonly exp: number; readonly holder: Holder };
+
 const COOKIE = 'etcd-kloset-session';
+/** An API key starts with `ek_`. */
+export const TEMPORARY_KEY_PREFIX = 'ekt_';
+const TEMPORARY_KEY_MS = HOUR_MS;
 const MAX_ENDED_SESSIONS = 10_000;
 
 /**
@@ -31,6 +37,7 @@ const MAX_ENDED_SESSIONS = 10_000;
 export class SessionsService {
   readonly #sessionCipher: Tokens;
   readonly #signOutCipher: Tokens;
+  readonly #temporaryKeyCipher: Tokens;
   /** Sessions that were signed out through this replica. Other replicas find them in Redis. */
   readonly #endedSessions = new LRUCache<string, true>({ max: MAX_ENDED_SESSIONS });
   readonly #boot: Boot;
@@ -51,6 +58,7 @@ export class SessionsService {
     const { signing: signingKey } = boot.definitionKeys;
     this.#sessionCipher = createTokenCipher(signingKey, 'session');
     this.#signOutCipher = createTokenCipher(signingKey, 'sign-out');
+    this.#temporaryKeyCipher = createTokenCipher(signingKey, 'temporary key');
     if (signingKey === undefined) {
       boot.log.info(
         'Browser sessions are valid only on this replica, because definitions.signingKeyFile is not set.',
@@ -88,7 +96,36 @@ export class SessionsService {
    * configured.
    */
   async findSession(request: Pick<Request, 'headers'>): Promise<Session | undefined> {
+    return this.#toCurrentSession(await this.#readSessionCookie(request));
+  }
+
+  /**
+   * Issues a key with which the command line acts for the request's session, on one cluster. It ends with the session.
+   *
+   * @returns undefined if the request has no session
+   */
+  async issueTemporaryKey(
+    request: Pick<Request, 'headers'>,
+    cluster: string,
+  ): Promise<{ readonly key: string; readonly endsAt: number } | undefined> {
     const sessionClaims = await this.#readSessionCookie(request);
+    if (sessionClaims === undefined || request.headers.authorization !== undefined) return undefined;
+    const { jti, holder, exp } = sessionClaims;
+    const endsAt = Math.min(exp * 1000, Date.now() + TEMPORARY_KEY_MS);
+    const token = await this.#temporaryKeyCipher.encrypt({ jti, holder, cluster }, endsAt);
+    return { key: TEMPORARY_KEY_PREFIX + token, endsAt };
+  }
+
+  /** The key has no role beyond `operator`, whichever others its holder has. */
+  async findTemporaryKey(key: string): Promise<(Session & { readonly cluster: string }) | undefined> {
+    const claims = await this.#temporaryKeyCipher.decrypt(key.slice(TEMPORARY_KEY_PREFIX.length));
+    const session = await this.#toCurrentSession(claims as SessionClaims | undefined);
+    if (session === undefined || !hasRole(session.principal, 'operator')) return undefined;
+    const principal: Principal = { ...session.principal, role: 'operator' };
+    return { ...session, principal, cluster: claims!['cluster'] as string };
+  }
+
+  async #toCurrentSession(sessionClaims: SessionClaims | undefined): Promise<Session | undefined> {
     const principal = sessionClaims === undefined ? undefined : this.#findPrincipal(sessionClaims.holder);
     if (
       sessionClaims === undefined ||
@@ -140,8 +177,7 @@ export class SessionsService {
     const sessionToken = readCookie(request, COOKIE);
     const sessionClaims =
       sessionToken === undefined ? undefined : await this.#sessionCipher.decrypt(sessionToken);
-    return sessionClaims as
-      { readonly jti: string; readonly exp: number; readonly holder: Holder } | undefined;
+    return sessionClaims as SessionClaims | undefined;
   }
 
   async #isSignedOut(id: string): Promise<boolean> {

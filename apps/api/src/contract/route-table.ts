@@ -14,6 +14,7 @@ import * as schedules from './routes/schedules.ts';
 import * as service from './routes/service-info.ts';
 import * as session from './routes/session.ts';
 import * as snapshots from './routes/snapshots.ts';
+import * as storeSessions from './routes/store-sessions.ts';
 import * as stores from './routes/stores.ts';
 import * as thaws from './routes/thaws.ts';
 import * as tickets from './routes/restore-tickets.ts';
@@ -30,6 +31,7 @@ const ROUTE_MODULE_EXPORTS = {
   ...incidents,
   ...recovery,
   ...tickets,
+  ...storeSessions,
   ...thaws,
   ...retention,
   ...stores,

@@ -47,6 +47,8 @@ export interface Route {
   readonly audit?: AuditDeclaration;
   /** The route concerns all clusters, so it rejects API keys that are limited to some. */
   readonly unlimited?: boolean;
+  /** A temporary key for the cluster in the path may call the route. It can call no other. */
+  readonly acceptsTemporaryKey?: true;
   /** Exempts the route from the guard's rate limit, for example for health probes. */
   readonly uncounted?: boolean;
   readonly params?: z.ZodObject;
@@ -95,7 +97,8 @@ export function listProblemCodes(route: Route): readonly ProblemCode[] {
     'service.stopping',
     ...route.problems,
   ]);
-  if (route.uncounted !== true) codes.add('http.too-many');
+  // An unauthenticated request is always counted against its address.
+  if (route.uncounted !== true || route.role !== 'public') codes.add('http.too-many');
   if (route.params ?? route.query ?? route.headers) codes.add('http.bad-parameter');
   // Valid parameters can together exceed the limit for a request's URL and headers.
   if (route.query !== undefined) codes.add('http.headers-too-large');

@@ -14,6 +14,8 @@ import { isHostOfSetup } from '@etcd-kloset/hosts';
 
 export const backup: Action<typeof backupOptions> = async (invocation) => {
   const { options, report } = invocation;
+  if (options.api !== undefined)
+    return (await import('../backup/request-from-services.ts')).requestFromServices(options.api, invocation);
   if (options.requireProof === true && options.proof === 'none') {
     throw new UsageError('--require-proof and --proof none exclude each other.');
   }

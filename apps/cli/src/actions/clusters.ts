@@ -21,7 +21,7 @@ export const addCluster: Action<typeof clustersAddOptions> = async (invocation) 
     throw new UsageError('--ssh names no host.', 'Give --ssh HOST,HOST,…');
   const location = await withStore(invocation, 'read', async (store, ring) => {
     await requireKnownClusterName(store, ring, cluster);
-    return { store: toSavedAddress(options.store, store.storage.url), storeId: store.id };
+    return { store: options.api ?? toSavedAddress(options.store, store.storage.url), storeId: store.id };
   });
   // Only `setup` knows the second store and what is installed on its hosts. A damaged entry is simply replaced.
   const entries = await listRememberedClusters(environment).catch(() => []);
@@ -30,8 +30,12 @@ export const addCluster: Action<typeof clustersAddOptions> = async (invocation) 
     secondStore: earlier?.secondStore,
     installation: earlier?.ssh.join() === ssh.join() ? earlier.installation : undefined,
   };
+  const keyFiles =
+    options.api === undefined
+      ? listKeyFiles(options)
+      : { keyFile: [], passphraseFile: [], apiKeyFile: options.apiKeyFile };
   await rememberCluster(
-    { cluster, ...location, ...fromSetup, ssh, apiServers, member, sshProgram, ...listKeyFiles(options) },
+    { cluster, ...location, ...fromSetup, ssh, apiServers, member, sshProgram, ...keyFiles },
     environment,
   );
   report.done({ cluster, ...location }, () => `this machine remembers ${cluster}; name it with --cluster`);
@@ -45,10 +49,10 @@ export const listClusters: Action<typeof outputOptions> = async ({ environment, 
       ? 'This machine remembers no cluster.'
       : formatTable(
           ['CLUSTER', 'HOSTS', 'KEY', 'STORE'].map((title) => ({ title })),
-          entries.map(({ cluster, ssh, apiServers, keyFile, passphraseFile, store }) => [
+          entries.map(({ cluster, ssh, apiServers, keyFile, passphraseFile, apiKeyFile, store }) => [
             cluster,
             [...apiServers, ...ssh].join(',') || '-',
-            [...keyFile, ...passphraseFile].join(',') || '-',
+            apiKeyFile ?? ([...keyFile, ...passphraseFile].join(',') || '-'),
             store,
           ]),
         ),

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { type CommandOptions, isKlosetError } from '@etcd-kloset/errors';
-import { KlosetStoreError } from '@etcd-kloset/kloset';
+import { requireChunkDecryption, KlosetStoreError } from '@etcd-kloset/kloset';
 import { type OwnerStore, recover as runRecoverEngine } from '@etcd-kloset/recover';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { StorageError } from '@etcd-kloset/storage';
@@ -91,7 +91,7 @@ function pickOptionsForSuggestedCommands({
   sourceOf,
 }: RecoverInvocation): CommandOptions['recover'] {
   const optionNamesToRepeat = REPEATED_OPTIONS.filter((name) => sourceOf(name) === 'command line');
-  const { store, keyFile, passphraseFile } = buildSuggestedStoreAndKeyOptions(options);
+  const { store, api, apiKeyFile, keyFile, passphraseFile } = buildSuggestedStoreAndKeyOptions(options);
   const ifTyped = <Value>(name: keyof typeof recoverOptions, value: Value): Value | undefined =>
     sourceOf(name) === 'command line' ? value : undefined;
   const toAbsolutePath = (file: string | undefined): string | undefined => file && path.resolve(file);
@@ -99,6 +99,8 @@ function pickOptionsForSuggestedCommands({
     ssh: options.ssh.join(',') || undefined,
     apiServers: options.apiServers.join(',') || undefined,
     store: ifTyped('store', store),
+    api: ifTyped('api', api),
+    apiKeyFile: ifTyped('apiKeyFile', apiKeyFile),
     ...Object.fromEntries(optionNamesToRepeat.map((name) => [name, options[name]])),
     recoveryPlan: ifTyped('recoveryPlan', toAbsolutePath(options.recoveryPlan)),
     sshProgram: ifTyped('sshProgram', toAbsolutePath(options.sshProgram)),
@@ -123,8 +125,7 @@ async function withOwnerStore<Result>(
   };
   try {
     return await withStore(ownerKeyInvocation, 'decrypt', (store, ring) => {
-      // This throws if the key cannot decrypt data, before a plan is made.
-      ring.dataPrivateKey(ring.epoch);
+      requireChunkDecryption(ring);
       return work({
         store,
         ring,

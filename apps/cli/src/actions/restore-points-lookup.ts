@@ -247,7 +247,9 @@ function buildRestoreCommand(
       ...restorePointArguments,
     ],
     ...[...buildStoreArguments(options.store, options.asOf), '--cluster', cluster],
-    ...(ownerKeyArguments.length === 0 ? ['--key-file', 'FILE'] : ownerKeyArguments),
+    ...(ownerKeyArguments.length === 0 && options.api === undefined
+      ? ['--key-file', 'FILE']
+      : ownerKeyArguments),
     ...['--output', 'snapshot.db'],
   ]);
 }

@@ -24,7 +24,7 @@ import {
   type RestorePlan,
   selectRestorePoint,
 } from '@etcd-kloset/restore-plan';
-import { withAccessRecord } from '@etcd-kloset/kloset';
+import { requireChunkDecryption, withAccessRecord } from '@etcd-kloset/kloset';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
 import { formatBytes, formatCrcAsHex } from '../output/format.ts';
@@ -59,8 +59,7 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
   rejectRevisionWithTime(options);
   tuneGcForStreaming();
   return withStore<ExitCode>(invocation, 'decrypt', async (store, ring) => {
-    // Fails early if the key cannot decrypt.
-    ring.dataPrivateKey(ring.epoch);
+    requireChunkDecryption(ring);
     const [snapshotReference = 'latest'] = invocation.arguments;
     const prefix = parsePrefixArgument(invocation, 1);
     const restorePoint = await selectRestorePoint(

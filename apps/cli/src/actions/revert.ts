@@ -210,6 +210,8 @@ async function connect({
 function copyLocationOptions({ options, sourceOf }: RevertInvocation): CommandOptions['revert'] {
   const names = [
     'store',
+    'api',
+    'apiKeyFile',
     'cluster',
     'keyFile',
     'keyCommand',

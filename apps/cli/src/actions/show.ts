@@ -1,4 +1,10 @@
-import { type Loss, describeLoss, formatPolicyDuration, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  canDecryptChunks,
+  type Loss,
+  describeLoss,
+  formatPolicyDuration,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import { countKeysByPrefix, type KeyCounts } from '@etcd-kloset/inspect';
 import { listEncryptionKeyNotes } from '@etcd-kloset/restore';
 import { isStorageError } from '@etcd-kloset/storage';
@@ -31,7 +37,7 @@ export const showSnapshot: Action<typeof showOptions> = async (invocation) => {
       report.warn,
       'show',
     );
-    const canCountKeys = ring.role === 'owner' && snapshot.summary.encoding === 'rows';
+    const canCountKeys = canDecryptChunks(ring) && snapshot.summary.encoding === 'rows';
     return {
       summary: snapshot.summary,
       loss: snapshot.loss,

@@ -1,4 +1,5 @@
 import {
+  type CommandAccess,
   type ClusterState,
   completeCommands,
   formatAdvice,
@@ -40,6 +41,7 @@ import { formatClustersForTerminal, formatProblemsForTerminal } from './status-t
 import { formatPrometheusMetrics, writeTextfile } from './status-textfile.ts';
 import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
 import { toPolicyOverrides } from '../store/policy-overrides.ts';
+import { isApiAddress } from '../options/store-or-api.ts';
 
 /** An unavailable store is a result of this command, so it does not wait for the store as long as a backup does. */
 const RETRY_TIMEOUT_MS = 20_000;
@@ -196,6 +198,8 @@ function formatActionHint({
   store,
   clusters: [cluster],
 }: Problem): string | undefined {
+  // The advice of a fleet already says who confirms.
+  if (isApiAddress(store)) return undefined;
   const confirm = suggestCommand('confirm', acknowledgement === undefined ? [] : [acknowledgement], {
     store,
     cluster,
@@ -210,8 +214,12 @@ function formatActionHint({
   return action && hints[action];
 }
 
+function getCommandAccess({ store }: Problem): CommandAccess {
+  return isApiAddress(store) ? { store: undefined, isFleet: true, api: store } : { store };
+}
+
 function formatRemedy(problem: Problem): string {
-  const access = { store: problem.store };
+  const access = getCommandAccess(problem);
   const advice = formatAdvice(problem, access);
   // The remedy of an overdue drill already names the commands.
   const hint = problem.code === 'drill.overdue' ? undefined : formatActionHint(problem);
@@ -226,7 +234,7 @@ function formatRemedy(problem: Problem): string {
 
 /** The restore comes before the hint, which is for the rarer case that the loss was intended. */
 function formatRemedyForTerminal(problem: Problem): string {
-  const advice = formatAdvice(problem, { store: problem.store });
+  const advice = formatAdvice(problem, getCommandAccess(problem));
   if (advice.command === undefined) return formatRemedy(problem);
   if (problem.deleted !== undefined) return `${problem.remedy}\n${advice.instructions!}`;
   const hint = formatActionHint(problem);

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
 import {
+  clusterByName,
   resolveClusterName,
   KlosetStoreError,
   type SnapshotSummary,
@@ -9,6 +10,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { backupCluster } from '@etcd-kloset/backup';
 import {
+  type ClusterView,
   listChunksForEntries,
   findEntry,
   findFirstKeyWithPrefix,
@@ -57,20 +59,34 @@ import {
   formatPreview,
   buildJsonResult,
 } from '../write-back/format-result.ts';
+import { requestBackupOfLiveCluster } from '../write-back/request-backup-of-live-cluster.ts';
 
 type WriteBackInvocation = Invocation<typeof writeBackOptions>;
 
-/**
- * The backup taken before a write-back is labelled so that `--resume` can validate it. This label is the id
- * of the source snapshot.
- */
-const SOURCE_LABEL = 'before-write-back-of';
-/** The backup label that holds the revision to which the keys were being restored. */
-const REVISION_LABEL = 'before-write-back-to';
-/** The backup label that holds a digest of the selected keys. */
-const KEYS_LABEL = 'before-write-back-keys';
-/** The backup label that holds the cluster's revision when the write-back was planned. */
-const PLANNED_AT_REVISION_LABEL = 'before-write-back-at';
+/** The labels of the backup that is taken before a write-back, with which `--resume` validates it. */
+interface BackupLabels {
+  /** The id of the source snapshot. */
+  readonly of?: string | undefined;
+  /** The revision to which the keys were being restored. */
+  readonly to?: string | undefined;
+  /** A digest of the selected keys. */
+  readonly keys?: string | undefined;
+  /** The cluster's revision when the write-back was planned. */
+  readonly at?: string | undefined;
+}
+
+/** A backup request cannot set the reserved labels, so a write-back through the API has others, which only it trusts. */
+function getLabelPrefix({ api }: WriteBackInvocation['options']): string {
+  return api === undefined ? 'before-write-back-' : 'requested-before-write-back-';
+}
+
+function readBackupLabels(
+  { labels }: SnapshotSummary,
+  options: WriteBackInvocation['options'],
+): BackupLabels {
+  const read = (name: keyof BackupLabels): string | undefined => labels[getLabelPrefix(options) + name];
+  return { of: read('of'), to: read('to'), keys: read('keys'), at: read('at') };
+}
 
 /** Some keys were skipped, because another client changed them in the meantime. */
 const PARTIAL_SUCCESS: ExitCode = 5;
@@ -126,7 +142,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       const remainingWritePlan =
         interruptedRunBackup === undefined
           ? fullWritePlan
-          : await planRemainingWrites(interruptedRunBackup, fullWritePlan, keySelectors, signal);
+          : await planRemainingWrites(interruptedRunBackup, fullWritePlan, keySelectors, invocation);
       if (interruptedRunBackup === undefined)
         await suggestResume(snapshot, writeBackIdentity, remainingWritePlan, invocation);
 
@@ -163,13 +179,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       // interrupted run took.
       const preWriteBackupSummary =
         interruptedRunBackup?.summary ??
-        (await backUpBeforeWriting(
-          snapshot,
-          writeBackIdentity,
-          liveView.revision,
-          connectionSettings,
-          invocation,
-        ));
+        (await backUpBeforeWriting(snapshot, writeBackIdentity, liveView, connectionSettings, invocation));
       const undoCommand = buildUndoCommand(
         invocation,
         interruptedRunBackup === undefined ? remainingWritePlan.writes : undefined,
@@ -229,8 +239,8 @@ function requireUsableSourceSnapshot(
   snapshot: OpenedSnapshot,
   { arguments: [snapshotReference], options }: WriteBackInvocation,
 ): void {
-  const { id, labels } = snapshot.summary;
-  const sourceSnapshotId = labels[SOURCE_LABEL];
+  const { id } = snapshot.summary;
+  const sourceSnapshotId = readBackupLabels(snapshot.summary, options).of;
   const isPointUnspecified = options.revision === undefined && options.time === undefined;
   if (snapshotReference === 'latest' && isPointUnspecified && sourceSnapshotId !== undefined) {
     throw new CliError(
@@ -274,11 +284,13 @@ function digestKeySelection(keySelectors: readonly KeyChoice[]): string {
  * revision can later resolve to another snapshot, even to this backup.
  */
 function isBackupTakenBeforeWriteBack(
-  { labels, proof }: SnapshotSummary,
+  backup: SnapshotSummary,
   { summary: { id }, revision, keys: keySelectionDigest }: WriteBackIdentity,
+  options: WriteBackInvocation['options'],
 ): boolean {
-  const hasSameSourceOrRevision = labels[SOURCE_LABEL] === id || labels[REVISION_LABEL] === String(revision);
-  return hasSameSourceOrRevision && labels[KEYS_LABEL] === keySelectionDigest && proof === 'proven';
+  const labels = readBackupLabels(backup, options);
+  const hasSameSourceOrRevision = labels.of === id || labels.to === String(revision);
+  return hasSameSourceOrRevision && labels.keys === keySelectionDigest && backup.proof === 'proven';
 }
 
 /** Opens the backup that the interrupted write-back took. @throws CliError `write-back.not-begun` */
@@ -296,10 +308,10 @@ async function openBackupOfInterruptedWriteBack(
     report.warn,
     'look',
   );
-  const { id, labels } = preWriteBackup.summary;
+  const { id } = preWriteBackup.summary;
   if (
-    isBackupTakenBeforeWriteBack(preWriteBackup.summary, writeBackIdentity) &&
-    labels[REVISION_LABEL] === String(writeBackIdentity.revision)
+    isBackupTakenBeforeWriteBack(preWriteBackup.summary, writeBackIdentity, options) &&
+    readBackupLabels(preWriteBackup.summary, options).to === String(writeBackIdentity.revision)
   )
     return preWriteBackup;
   throw new CliError(
@@ -313,11 +325,10 @@ async function planRemainingWrites(
   preWriteBackup: OpenedSnapshot,
   plan: WriteBackPlan,
   keySelectors: readonly KeyChoice[],
-  signal: AbortSignal,
+  { options, signal }: WriteBackInvocation,
 ): Promise<WriteBackPlan> {
-  const { labels } = preWriteBackup.summary;
   const { from, to } = getRevisionRange(preWriteBackup.summary);
-  const plannedAtRevision = Math.min(to, Number(labels[PLANNED_AT_REVISION_LABEL] ?? to));
+  const plannedAtRevision = Math.min(to, Number(readBackupLabels(preWriteBackup.summary, options).at ?? to));
   // etcd may have compacted the planned revision while the user was reading the preview.
   const backupView = await viewSnapshot(preWriteBackup, {
     revision: Math.max(from, plannedAtRevision),
@@ -343,10 +354,10 @@ async function suggestResume(
   const changesExistingKeys = writes.some(({ liveEntry }) => liveEntry !== undefined);
   if (!changesExistingKeys || (options.targetCluster ?? summary.cluster) !== summary.cluster) return;
   const preWriteBackup = await findNewestSnapshot(cluster, (each) =>
-    isBackupTakenBeforeWriteBack(each, writeBackIdentity),
+    isBackupTakenBeforeWriteBack(each, writeBackIdentity, options),
   );
   if (preWriteBackup === undefined) return;
-  const revision = preWriteBackup.labels[REVISION_LABEL];
+  const revision = readBackupLabels(preWriteBackup, options).to;
   const revisionOption = revision === String(writeBackIdentity.revision) ? '' : `--revision ${revision} and `;
   report.note(
     `a write-back of these keys was started before, after backup ${preWriteBackup.id}. If that was interrupted, add ${revisionOption}--resume ${preWriteBackup.id} to keep what other clients have written since`,
@@ -424,32 +435,47 @@ function refuseKubernetesObjects(writeBackContext: WriteBackContext, invocation:
 /** @throws CliError `write-back.no-backup`, or any error of the backup */
 async function backUpBeforeWriting(
   { cluster: { store, ring }, summary }: OpenedSnapshot,
-  { revision, keys: keySelectionDigest }: WriteBackIdentity,
-  plannedAtRevision: number,
+  { revision, keys }: WriteBackIdentity,
+  liveView: Pick<ClusterView, 'revision' | 'clusterId'>,
   connectionSettings: EtcdConnection,
-  { options, report, signal }: WriteBackInvocation,
+  invocation: WriteBackInvocation,
 ): Promise<SnapshotSummary> {
+  const { options, report, signal } = invocation;
   report.note('backing the cluster up before the first write');
-  const backup = await backupCluster({
-    keepForMs: DEFAULT_KEEP_FOR_MS,
-    // Corrupt objects are stored again instead of being read from older versions.
-    store: { ...store, onRecovered: undefined },
-    ring,
-    cluster: await resolveClusterName(store, ring, options.targetCluster ?? summary.cluster),
-    connection: connectionSettings,
-    labels: {
-      [SOURCE_LABEL]: summary.id,
-      [REVISION_LABEL]: String(revision),
-      [KEYS_LABEL]: keySelectionDigest,
-      [PLANNED_AT_REVISION_LABEL]: String(plannedAtRevision),
-    },
-    spoolFolder: options.spoolDir,
-    stallTimeoutMs: options.stallTimeout,
-    signal,
-    progress: report.progress,
-    note: report.note,
-    warn: report.warn,
-  });
+  const cluster = await resolveClusterName(store, ring, options.targetCluster ?? summary.cluster);
+  const backupLabels: BackupLabels = {
+    of: summary.id,
+    to: String(revision),
+    keys,
+    at: String(liveView.revision),
+  };
+  const labels = Object.fromEntries(
+    Object.entries(backupLabels).map(([name, value]) => [getLabelPrefix(options) + name, value as string]),
+  );
+  const backup =
+    options.api === undefined
+      ? await backupCluster({
+          keepForMs: DEFAULT_KEEP_FOR_MS,
+          // Corrupt objects are stored again instead of being read from older versions.
+          store: { ...store, onRecovered: undefined },
+          ring,
+          cluster,
+          connection: connectionSettings,
+          labels,
+          spoolFolder: options.spoolDir,
+          stallTimeoutMs: options.stallTimeout,
+          signal,
+          progress: report.progress,
+          note: report.note,
+          warn: report.warn,
+        })
+      : await requestBackupOfLiveCluster(
+          options.api,
+          clusterByName(store, ring, cluster),
+          liveView,
+          labels,
+          invocation,
+        );
   if (backup.proof === 'proven') return backup;
   throw new CliError(
     'write-back.no-backup',

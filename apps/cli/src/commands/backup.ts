@@ -100,6 +100,8 @@ hash with the hashes that the members report. A writer key is sufficient. The co
 ETCDCTL_* variables are those of etcdctl. Without them, --attach-preset also supplies the endpoint and the
 certificates of this host's member.
 
+With --api, it requests a backup from the services instead, and succeeds once that is stored and verified.
+
 Exit code 3 means that the snapshot is stored, but the members disagree with each other or with the change
 log.`,
   arguments: [],

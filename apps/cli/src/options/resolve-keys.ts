@@ -7,6 +7,7 @@ export async function resolveKeyCommandAndRoles(
   environment: Environment,
   signal: AbortSignal,
 ): Promise<ResolvedOptions<Options>> {
+  if (resolved.values['api'] !== undefined) return resolved;
   const optionsWithKeys =
     resolved.values['keyCommand'] === undefined
       ? resolved

@@ -9,6 +9,7 @@ import {
   toEnvVariableName,
   listEnvVariableNames,
 } from './option.ts';
+import { usesApi } from './store-or-api.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -42,22 +43,15 @@ export function resolveOptions<O extends Options>(
     values[name] = resolvedValue === undefined ? option.fallback : resolvedValue.value;
     sourceByOptionName.set(name, resolvedValue?.source ?? 'default');
   }
-  if (values['api'] !== undefined && 'store' in options) chooseStoreOrApi(values, sourceByOptionName);
+  const sourceOf = (name: string): Source => sourceByOptionName.get(name) ?? 'default';
+  if ('store' in options && 'api' in options) {
+    // With the API, `store` is the API's address, which messages then name.
+    if (usesApi(sourceOf)) values['store'] = values['api'];
+    else values['api'] = undefined;
+  }
   for (const [name, option] of Object.entries(options))
     if (option.required && values[name] === undefined) throw missingOptionError(name, option);
-  return { values: values as OptionValues<O>, sourceOf: (name) => sourceByOptionName.get(name) ?? 'default' };
-}
-
-/**
- * The command line decides between the store and the API. If only the environment names both, the store applies, because
- * it does not depend on the services. With the API, `store` is the API's address, which messages then name.
- */
-function chooseStoreOrApi(values: Record<string, unknown>, sources: ReadonlyMap<string, Source>): void {
-  const isApiTyped = sources.get('api') === 'command line';
-  if (isApiTyped && sources.get('store') === 'command line')
-    throw new UsageError('--store and --api exclude each other.', 'Give one of them.');
-  if (isApiTyped || values['store'] === undefined) values['store'] = values['api'];
-  else values['api'] = undefined;
+  return { values: values as OptionValues<O>, sourceOf };
 }
 
 /** Returns a warning for each option that takes one value and was given several. It shows no value, because that may be secret. */

@@ -12,8 +12,10 @@ import { UsageError } from '../usage-error.ts';
 /** Each field except `installation` is the value of the option with that name. */
 export interface RememberedCluster {
   readonly cluster: string;
+  /** The value of `--api`, for a cluster that is read through the API. */
   readonly store: string;
   readonly storeId: string;
+  readonly apiKeyFile?: string | undefined;
   readonly secondStore?: string | undefined;
   readonly ssh: readonly string[];
   readonly apiServers: readonly string[];
@@ -58,6 +60,7 @@ export async function rememberCluster(entry: RememberedCluster, environment: Env
     ...entry,
     keyFile: toPaths(entry.keyFile),
     passphraseFile: toPaths(entry.passphraseFile),
+    apiKeyFile: entry.apiKeyFile && toPaths([entry.apiKeyFile])[0],
     sshProgram: entry.sshProgram && path.resolve(entry.sshProgram),
   };
   await createFolderInheritingOwner(path.dirname(file), 0o700);

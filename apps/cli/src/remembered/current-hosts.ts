@@ -17,6 +17,7 @@ const TIMEOUT_MS = 15_000;
 const HOST_PATTERN = /^[\w:][\w.:-]*$/;
 
 interface Invocation extends ResolvedOptions<Options> {
+  readonly words: readonly string[];
   readonly environment: Environment;
   readonly report: Report;
   readonly signal: AbortSignal;
@@ -33,7 +34,7 @@ export async function followRoster(entry: RememberedCluster, invocation: Invocat
 /** Returns the ssh destinations of the etcd members. If the store cannot say, they are the remembered ones. */
 async function readCurrentHosts(
   entry: RememberedCluster,
-  { values, sourceOf, environment, report, signal }: Invocation,
+  { values, words, sourceOf, environment, report, signal }: Invocation,
 ): Promise<readonly string[]> {
   const options = {
     ...(values as unknown as GivenKeys & CacheOptions),
@@ -54,7 +55,14 @@ async function readCurrentHosts(
   const silentReport = { ...report, note: () => undefined, warn: () => undefined };
   try {
     const roster = await withStore(
-      { options, sourceOf, environment, report: silentReport, signal: AbortSignal.any([signal, timeout]) },
+      {
+        options,
+        words,
+        sourceOf,
+        environment,
+        report: silentReport,
+        signal: AbortSignal.any([signal, timeout]),
+      },
       'read',
       (store, ring) => readRoster(clusterByName(store, ring, entry.cluster)),
     );

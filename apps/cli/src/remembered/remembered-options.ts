@@ -6,6 +6,7 @@ import { KEY_OPTIONS } from '../store/key-command.ts';
 import { UsageError } from '../usage-error.ts';
 import { findRememberedCluster, listRememberedClusters, type RememberedCluster } from './cluster-files.ts';
 import { isAddressOf, withRememberedAccess } from './match-address.ts';
+import { isApiAddress } from '../options/store-or-api.ts';
 
 /** These commands change nothing, so they need no `--cluster` while only one cluster is remembered. */
 const READING_COMMANDS = [
@@ -24,7 +25,7 @@ const READING_COMMANDS = [
 ];
 
 /** The first three would store whichever etcd runs on this machine under the remembered name. */
-const EXCLUDED_COMMANDS = ['join', 'backup', 'follow', 'run-unit', 'restore-job', 'clusters add'];
+const EXCLUDED_COMMANDS = ['join', 'follow', 'run-unit', 'restore-job', 'clusters add'];
 
 /** With one of these options, the command is not meant for all of the cluster's hosts. */
 const OTHER_HOST_OPTIONS = [
@@ -63,7 +64,8 @@ export async function findRememberedOptions(
   if (EXCLUDED_COMMANDS.includes(command) || (command === 'setup' && isGiven('ssh'))) return undefined;
   const clusterName = given('cluster') as string | undefined;
   const givenStore = given('store') as string | undefined;
-  const hasKey = [...KEY_OPTIONS, 'keyCommand'].some(isGiven);
+  if (command === 'backup') return findApiForBackup(clusterName, givenStore, environment);
+  const hasKey = !isApiAddress(givenStore) && [...KEY_OPTIONS, 'keyCommand'].some(isGiven);
   const wantsHosts = 'ssh' in options && !OTHER_HOST_OPTIONS.some(isGiven);
   // The hosts can write the roster, so it never decides where `setup` installs keys and credentials.
   const followsRoster = command === 'recover' || isGiven('check');
@@ -104,7 +106,27 @@ export async function findRememberedOptions(
   const remembered = toRememberedOptions(command, entry, { hasKey, usesHosts: wantsHosts, followsRoster });
   // An outdated address must not move the hosts back to an earlier store.
   const store = command === 'setup' ? undefined : entry.store;
-  return { ...remembered, values: { ...remembered.values, cluster: entry.cluster, store } };
+  const address = isApiAddress(store) ? { api: store } : { store };
+  return { ...remembered, values: { ...remembered.values, cluster: entry.cluster, ...address } };
+}
+
+/** With a remembered store, `backup` would store whichever etcd runs on this machine. The services know the right one. */
+async function findApiForBackup(
+  name: string | undefined,
+  givenAddress: string | undefined,
+  environment: Environment,
+): Promise<RememberedOptions | undefined> {
+  if (name === undefined || (givenAddress !== undefined && !isApiAddress(givenAddress))) return undefined;
+  const entries = (await listRememberedClusters(environment)).filter(
+    ({ store }) => isApiAddress(store) && store === (givenAddress ?? store),
+  );
+  const entry = findRememberedCluster(entries, name, undefined);
+  return (
+    entry && {
+      values: { api: entry.store, apiKeyFile: entry.apiKeyFile },
+      note: `using the remembered cluster ${name} in ${entry.store}`,
+    }
+  );
 }
 
 /** Only an entry at the same address applies, so that one cluster's hosts never get the backup of another store. */
@@ -133,7 +155,7 @@ function toRememberedOptions(
   entry: RememberedCluster,
   { hasKey, usesHosts, followsRoster }: Readonly<Record<'hasKey' | 'usesHosts' | 'followsRoster', boolean>>,
 ): RememberedOptions {
-  const { cluster, store, storeId, keyFile, passphraseFile } = entry;
+  const { cluster, store, storeId, keyFile, passphraseFile, apiKeyFile } = entry;
   const hosts = usesHosts ? pickHostOptions(command, entry) : undefined;
   const places = [
     ...(command === 'setup' ? [] : [`in ${store}`]),
@@ -142,6 +164,7 @@ function toRememberedOptions(
   return {
     values: {
       storeId,
+      apiKeyFile,
       ...(!hasKey && keyFile.length > 0 && { keyFile }),
       ...(!hasKey && passphraseFile.length > 0 && { passphraseFile }),
       ...hosts,

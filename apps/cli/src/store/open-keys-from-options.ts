@@ -16,6 +16,7 @@ import { type Report } from '../output/report.ts';
 import { isKeyCommandPseudoFile } from './key-command.ts';
 import { verifyStoreIdentity, addToKnownStores, requireStoreId } from './store-identity.ts';
 import { UsageError } from '../usage-error.ts';
+import { isApiAddress } from '../options/store-or-api.ts';
 
 /** The key options of a command that needs the owner key. */
 export interface GivenOwnerKeys {
@@ -204,13 +205,13 @@ export async function readOwnerSecrets({
 }
 
 /**
- * Returns the `--store` arguments for a suggested command. A folder becomes absolute, so that the command
+ * Returns the `--store` or `--api` arguments for a suggested command. A folder becomes absolute, so that the command
  * works from anywhere.
  */
 export function buildStoreArguments(store: string | undefined, asOf?: Date): string[] {
   const isFolder = store !== undefined && !/^[a-z][a-z0-9+.-]+:/i.test(store);
   return [
-    '--store',
+    isApiAddress(store) ? '--api' : '--store',
     isFolder ? path.resolve(store) : (store ?? 'STORE'),
     ...(asOf === undefined ? [] : ['--as-of', asOf.toISOString()]),
   ];
@@ -218,12 +219,15 @@ export function buildStoreArguments(store: string | undefined, asOf?: Date): str
 
 type OwnerKeyOptions = Pick<GivenOwnerKeys, 'identityFile' | 'passphraseFile'> & {
   readonly keyCommand?: string | undefined;
+  readonly api?: string | undefined;
+  readonly apiKeyFile?: string | undefined;
 };
 
-/** Returns the owner key arguments for a suggested command, with absolute paths. */
+/** Returns the arguments that give the owner key or the API key to a suggested command, with absolute paths. */
 export function buildOwnerKeyArguments(options: OwnerKeyOptions): string[] {
-  const { keyFile, keyCommand, passphraseFile } = buildSuggestedOwnerKeyOptions(options);
+  const { keyFile, keyCommand, passphraseFile, apiKeyFile } = buildSuggestedOwnerKeyOptions(options);
   return [
+    ...(apiKeyFile === undefined ? [] : ['--api-key-file', apiKeyFile]),
     ...keyFile.flatMap((file) => ['--key-file', file]),
     ...(keyCommand === undefined ? [] : ['--key-command', keyCommand]),
     ...passphraseFile.flatMap((file) => ['--passphrase-file', file]),
@@ -233,15 +237,28 @@ export function buildOwnerKeyArguments(options: OwnerKeyOptions): string[] {
 /** Returns the store and the owner key as options of `suggestCommand`, with absolute paths. */
 export function buildSuggestedStoreAndKeyOptions(
   options: OwnerKeyOptions & { readonly store: string | undefined },
-): ReturnType<typeof buildSuggestedOwnerKeyOptions> & { store: string } {
-  return { store: buildStoreArguments(options.store)[1]!, ...buildSuggestedOwnerKeyOptions(options) };
+): ReturnType<typeof buildSuggestedOwnerKeyOptions> & { store?: string; api?: string } {
+  const { api, store } = options;
+  return {
+    ...(api === undefined ? { store: buildStoreArguments(store)[1]! } : { api }),
+    ...buildSuggestedOwnerKeyOptions(options),
+  };
 }
 
-function buildSuggestedOwnerKeyOptions({ identityFile, keyCommand, passphraseFile }: OwnerKeyOptions): {
+function buildSuggestedOwnerKeyOptions({
+  identityFile,
+  keyCommand,
+  passphraseFile,
+  api,
+  apiKeyFile,
+}: OwnerKeyOptions): {
   keyFile: string[];
-  keyCommand: string | undefined;
+  keyCommand?: string | undefined;
   passphraseFile: string[];
+  apiKeyFile?: string | undefined;
 } {
+  if (api !== undefined)
+    return { keyFile: [], passphraseFile: [], apiKeyFile: apiKeyFile && path.resolve(apiKeyFile) };
   return {
     keyFile: identityFile.filter((file) => !isKeyCommandPseudoFile(file)).map((file) => path.resolve(file)),
     keyCommand: identityFile.some(isKeyCommandPseudoFile) ? keyCommand : undefined,

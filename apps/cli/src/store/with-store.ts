@@ -23,15 +23,21 @@ import {
   type KeyPurpose,
 } from './open-keys-from-options.ts';
 import { withStoragePromise, withStorage, type StorageOptions } from './with-storage.ts';
+import { openPastStore } from './past-store.ts';
 
 interface StoreInvocation {
   readonly options: GivenKeys &
     CacheOptions & {
       readonly store: string;
+      readonly api?: string | undefined;
+      readonly apiKeyFile?: string | undefined;
+      readonly allowRetiredKeys?: boolean | undefined;
       readonly retryTimeout: number | undefined;
       readonly asOf?: Date | undefined;
       readonly cluster?: string | undefined;
     };
+  /** The command line, which names the command in the API's audit trail. */
+  readonly words?: readonly string[];
   readonly sourceOf: (option: keyof GivenKeys) => Source;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly report: Report;
@@ -50,6 +56,7 @@ export async function withStore<T>(
   { usesAddressLock = false } = {},
 ): Promise<T> {
   const { options, sourceOf, environment, report, signal } = invocation;
+  if (options.api !== undefined) return withStoreOfApi(options.api, invocation, work);
   return withStorage(options.store, buildStorageOptions(invocation), async (storage) => {
     const onOlderVersionUsed = keyPurpose === 'backup' ? undefined : createRecoveredObjectWarner(report);
     const keyContext: KeyContext = { given: options, sourceOf, environment, report, signal };
@@ -60,6 +67,24 @@ export async function withStore<T>(
     if (!usesAddressLock && (keyPurpose === 'keep' || keyPurpose === 'backup'))
       await useLockPeriodOfPolicy(store, ring, invocation);
     return work(store, ring);
+  });
+}
+
+async function withStoreOfApi<T>(
+  api: string,
+  invocation: StoreInvocation,
+  work: (store: Store, ring: KeyRing) => Promise<T>,
+): Promise<T> {
+  const { options, words = ['unknown'], report } = invocation;
+  const { withApiStore } = await import('../api/with-api-store.ts');
+  return withApiStore(api, words, invocation, async ({ storage, recorder, ring }) => {
+    const view = options.asOf === undefined ? storage : await openPastStore(storage, options.asOf, report);
+    // With its id, the store also opens if it has lost its kloset.json.
+    const withStoreId = { ...invocation, options: { ...options, storeId: ring.store } };
+    const store = await openStoreWithCache(view, withStoreId, createRecoveredObjectWarner(report));
+    requireStoreId(store, options.storeId);
+    requireKeyBelongsToStore(store, ring, api);
+    return work({ ...store, recorder }, { ...ring, allowsRetiredKeys: options.allowRetiredKeys });
   });
 }
 

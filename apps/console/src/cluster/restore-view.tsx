@@ -36,6 +36,7 @@ import { InlineCode } from '../ui/inline-code.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult } from '../ui/query-result.tsx';
 import { RestorePlanSummary } from './restore-plan-summary.tsx';
+import { TemporaryKeyButton } from './temporary-key-button.tsx';
 import { useDataLoss } from '../api/problems.ts';
 
 type Recovery = components['schemas']['Recovery'];
@@ -269,6 +270,7 @@ function RecoveryProcedures({
         </Text>
         <CopyToClipboardButton text={formatProcedureAsScript(point, procedure)} label="Copy all" />
       </Group>
+      {usesCli && canDownload && store.api !== undefined && <TemporaryKeyButton cluster={point.cluster} />}
       <ol className="steps">
         {procedure.steps.map(({ title, on: runLocation, hosts, command, next: followUpText }, index) => (
           <li key={title + command}>

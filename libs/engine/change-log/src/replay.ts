@@ -1,4 +1,5 @@
 import {
+  fetchChunkKey,
   chunkName,
   createEmptyLiveRowTrackers,
   type Cluster,
@@ -140,7 +141,7 @@ async function* decryptSegments(
     const chunkContext = { store: ring.store, cluster: id };
     const openedChunk = openChunk(
       chunk,
-      (epoch) => ring.dataPrivateKey(epoch),
+      await fetchChunkKey(ring, chunk),
       chunkContext,
       chunkName(id, segmentOutline.digest),
     );

@@ -67,7 +67,7 @@ export async function readActions(
     };
   };
   const results = await Promise.all([
-    read(ACCESS_ENTRY, ({ deletedUids: _, ...body }) => body),
+    readAccesses(cluster, objects),
     read(OVERRIDE_ENTRY, ({ kind }) => ({ action: 'policy', detail: `departed from the policy: ${kind}` })),
     read(AGREEMENT_ENTRY, () => ({ action: 'policy', detail: 'settled the violations of the policy' })),
     read(CONFIRMATION_ENTRY, ({ incidents, rejected }) => ({
@@ -89,6 +89,26 @@ export async function readActions(
   return {
     entries: results.flatMap(({ entries }) => entries),
     rejected: results.flatMap(({ rejected }) => rejected),
+  };
+}
+
+/** The entry that opened a store session is left out if the command has recorded what it did. */
+async function readAccesses(
+  cluster: Cluster,
+  objects: readonly JournalObject[],
+): Promise<JournalEntries<Action>> {
+  const { entries, rejected } = await readJournalEntries(cluster, ACCESS_ENTRY, objects);
+  const bySession = Map.groupBy(entries, ({ id, actor, body }) =>
+    JSON.stringify([actor, body.session ?? id]),
+  );
+  return {
+    rejected,
+    entries: [...bySession.values()]
+      .flatMap((group) => {
+        const opening = group.find(({ body }) => body.action === 'read');
+        return group.length === 1 ? group : group.filter((entry) => entry !== opening);
+      })
+      .map(({ body: { deletedUids: _, session: __, ...body }, ...entry }) => ({ ...entry, body })),
   };
 }
 

@@ -508,6 +508,156 @@ export interface paths {
     patch?: never;
     trace?: never;
   };
+  '/v1/clusters/{cluster}/store-sessions': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    put?: never;
+    /**
+     * Begin to read a cluster’s objects, as a command with `--api` does
+     * @description The API needs the store’s owner key. A session lasts for an hour, and is valid on every replica of the API.
+     *
+     *     Needs the role `operator`.
+     */
+    post: operations['openStoreSession'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/clusters/{cluster}/store/access-records': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    put?: never;
+    /**
+     * Record what a command has read or restored
+     * @description The API writes the entry under the caller’s name. In the audit report, it replaces the entry that opened the session.
+     *
+     *     Needs the role `operator`.
+     */
+    post: operations['recordStoreAccess'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/clusters/{cluster}/store/chunk-keys': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    put?: never;
+    /**
+     * Derive the keys of the cluster’s chunks from their headers
+     * @description The keys are bound to this cluster, so they do not open a chunk of another one.
+     *
+     *     Needs the role `operator`.
+     */
+    post: operations['deriveChunkKeys'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/clusters/{cluster}/store/queries': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    put?: never;
+    /**
+     * List the cluster’s objects, or read their versions, locks and storage classes
+     * @description The objects of other clusters and the key files do not exist for this route.
+     *
+     *     Needs the role `operator`.
+     */
+    post: operations['queryStoredObjects'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/clusters/{cluster}/store/reads': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    put?: never;
+    /**
+     * Read an encrypted object of the cluster
+     * @description Needs the role `operator`.
+     */
+    post: operations['readStoredObject'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/clusters/{cluster}/store/retrievals': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    put?: never;
+    /**
+     * Retrieve an object of the cluster from cold storage
+     * @description Needs the role `operator`.
+     */
+    post: operations['retrieveStoredObject'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/clusters/{cluster}/temporary-keys': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    get?: never;
+    put?: never;
+    /**
+     * Issue a key for the command line to a signed-in browser
+     * @description The key works only for commands with `--api`, and only for this cluster. It ends after an hour, or with the browser’s session.
+     *
+     *     Needs the role `operator`.
+     */
+    post: operations['createTemporaryKey'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
   '/v1/clusters/{cluster}/timeline': {
     parameters: {
       query?: never;
@@ -1613,6 +1763,22 @@ export interface components {
        */
       snapshot: string;
     };
+    AccessRecord: {
+      /** @enum {string} */
+      action: 'read' | 'restore' | 'recover' | 'delete';
+      /** @description The Kubernetes objects that a revert has deleted. */
+      deletedUids?: string[];
+      detail: string;
+      revision?: number;
+      /**
+       * @description The id of a snapshot.
+       * @example 20261124t193145123z-9f86d081
+       */
+      snapshot?: string;
+    };
+    AccessRecordId: {
+      id: string;
+    };
     Acknowledgement: {
       /** @description The id of the problem. Default: all open mass deletions of the cluster. */
       problem?: string;
@@ -1725,6 +1891,17 @@ export interface components {
        * @example 2026-11-24T19:31:45.123Z
        */
       startedAt: string;
+    };
+    ChunkKeys: {
+      /** @description For each chunk, the keys of its sections. A malformed header has none. */
+      sectionKeys: string[][];
+    };
+    ChunkKeysRequest: {
+      chunks: {
+        /** Format: base64 */
+        encapsulatedKey: string;
+        epoch: number;
+      }[];
     };
     CloudEvent:
       | components['schemas']['EventBackupRequestedOutput']
@@ -6743,6 +6920,130 @@ export interface components {
       /** @description An API key. */
       key: string;
     };
+    ObjectQuery:
+      | {
+          after?: string;
+          /** @enum {string} */
+          operation: 'list' | 'folders';
+          prefix: string;
+        }
+      | {
+          after?: string;
+          failIfDenied?: boolean;
+          /** @constant */
+          operation: 'removed';
+          prefix: string;
+        }
+      | {
+          after?: string;
+          limit: number;
+          /** @constant */
+          operation: 'history';
+          prefix: string;
+        }
+      | {
+          name: string;
+          /** @enum {string} */
+          operation: 'stat' | 'versions' | 'lock';
+        }
+      | {
+          name: string;
+          /** @constant */
+          operation: 'retrieval';
+          version?: string;
+        }
+      | {
+          /** @constant */
+          operation: 'now';
+        };
+    ObjectQueryResult: {
+      folders?: string[];
+      /** @description Whether a `list` continues after its last object. */
+      hasMore?: boolean;
+      histories?: {
+        deletions: string[];
+        name: string;
+        versions: {
+          contentTag?: string;
+          isCurrent: boolean;
+          /**
+           * Format: date-time
+           * @example 2026-11-24T19:31:45.123Z
+           */
+          modified: string;
+          size: number;
+          storageClass?: string;
+          version: string;
+        }[];
+      }[];
+      lock?: {
+        /** @enum {string} */
+        mode: 'governance' | 'compliance' | 'legal-hold' | 'event-hold' | 'unknown';
+        /**
+         * Format: date-time
+         * @example 2026-11-24T19:31:45.123Z
+         */
+        until?: string;
+      };
+      /**
+       * Format: date-time
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      now?: string;
+      objects?: {
+        /**
+         * Format: date-time
+         * @example 2026-11-24T19:31:45.123Z
+         */
+        modified: string;
+        name: string;
+        size: number;
+        storageClass?: string;
+      }[];
+      /** @description The storage classes in this result that need no retrieval. */
+      readableClasses?: string[];
+      retrieval?: {
+        /** @enum {string} */
+        state: 'hot' | 'frozen' | 'thawing' | 'thawed';
+        storageClass?: string;
+        /**
+         * Format: date-time
+         * @example 2026-11-24T19:31:45.123Z
+         */
+        until?: string;
+      };
+      versions?: {
+        contentTag?: string;
+        isCurrent: boolean;
+        /**
+         * Format: date-time
+         * @example 2026-11-24T19:31:45.123Z
+         */
+        modified: string;
+        size: number;
+        storageClass?: string;
+        version: string;
+      }[];
+    };
+    ObjectRead: {
+      name: string;
+      range?: {
+        length: number;
+        offset: number;
+      };
+      version?: string;
+    };
+    ObjectRetrieval: {
+      /** @enum {string} */
+      outcome: 'asked' | 'under-way' | 'readable';
+    };
+    ObjectRetrievalRequest: {
+      days: number;
+      name: string;
+      /** @enum {string} */
+      tier: 'expedited' | 'standard' | 'bulk';
+      version?: string;
+    };
     OmittedObject: {
       group?: string;
       key: string;
@@ -7731,6 +8032,64 @@ export interface components {
       /** @description The cursor of the next page. */
       next?: string;
     };
+    StoreSession: {
+      cold?: {
+        chunkClass?: string;
+        staysThawed?: boolean;
+      };
+      hasVersions: boolean;
+      /** @description True if the store is not the cluster’s own. */
+      isReplica: boolean;
+      /** @description Public keys, and keys that open only this cluster’s metadata. */
+      keys: {
+        cluster: {
+          id: string;
+          /**
+           * @description The name of a cluster.
+           * @example prod-1
+           */
+          name: string;
+        };
+        epoch: number;
+        readonly epochs: {
+          copiedUntilMs?: number;
+          created: string;
+          epoch: number;
+          /** Format: base64 */
+          maintenancePublicKey: string;
+          /** Format: base64 */
+          metadataKey: string;
+          /** Format: base64 */
+          ownerPublicKey: string;
+        }[];
+        /** Format: base64 */
+        keyListKey: string;
+        store: string;
+      };
+      lock?: {
+        requestedTerms?: {
+          days: number;
+          /** @enum {string} */
+          mode: 'governance' | 'compliance';
+        };
+      };
+      /**
+       * @description The name of a store in the configuration.
+       * @example main
+       */
+      store: string;
+      /** @description Send it in `X-Kloset-Session`, together with the API key. */
+      token: string;
+    };
+    StoreSessionRequest: {
+      /** @description The name of the command, for the audit trail. */
+      command: string;
+      /**
+       * @description Default: the cluster’s own store, or a replica while that is unavailable.
+       * @example main
+       */
+      store?: string;
+    };
     StoreSizes: {
       /**
        * Format: date-time
@@ -7744,6 +8103,15 @@ export interface components {
       snapshots: number;
       /** @description The total size of the snapshot streams from etcd. */
       streamed: number;
+    };
+    TemporaryKey: {
+      /**
+       * Format: date-time
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      expiresAt: string;
+      /** @description Keep it secret. */
+      key: string;
     };
     Thaw: {
       /** @description Chunks that are missing from the store or do not match the record. */
@@ -11320,6 +11688,985 @@ export interface operations {
         };
       };
       /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  openStoreSession: {
+    parameters: {
+      query?: never;
+      header?: never;
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody: {
+      content: {
+        /**
+         * @example {
+         *       "command": "restore"
+         *     }
+         */
+        'application/json': components['schemas']['StoreSessionRequest'];
+      };
+    };
+    responses: {
+      /** @description The session. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['StoreSession'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `cluster.unknown`, `store.unknown`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request timeout: `http.too-slow`. */
+      408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request too large: `http.too-large`. */
+      413: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Unsupported media type: `http.wrong-type`. */
+      415: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `http.bad-body`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  recordStoreAccess: {
+    parameters: {
+      query?: never;
+      header?: {
+        /** @description The session’s token. */
+        'x-kloset-session'?: string;
+      };
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody: {
+      content: {
+        /**
+         * @example {
+         *       "action": "restore",
+         *       "detail": "snapshot file",
+         *       "revision": 81734
+         *     }
+         */
+        'application/json': components['schemas']['AccessRecord'];
+      };
+    };
+    responses: {
+      /** @description The entry is in the journal. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['AccessRecordId'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `cluster.unknown`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request timeout: `http.too-slow`. */
+      408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `auth.session-expired`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request too large: `http.too-large`. */
+      413: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Unsupported media type: `http.wrong-type`. */
+      415: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `http.bad-body`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`, `storage.full`, `storage.read-only`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  deriveChunkKeys: {
+    parameters: {
+      query?: never;
+      header?: {
+        /** @description The session’s token. */
+        'x-kloset-session'?: string;
+      };
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody: {
+      content: {
+        /**
+         * @example {
+         *       "chunks": []
+         *     }
+         */
+        'application/json': components['schemas']['ChunkKeysRequest'];
+      };
+    };
+    responses: {
+      /** @description The keys. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['ChunkKeys'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `cluster.unknown`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request timeout: `http.too-slow`. */
+      408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `auth.session-expired`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request too large: `http.too-large`. */
+      413: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Unsupported media type: `http.wrong-type`. */
+      415: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `http.bad-body`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `download.too-many`, `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  queryStoredObjects: {
+    parameters: {
+      query?: never;
+      header?: {
+        /** @description The session’s token. */
+        'x-kloset-session'?: string;
+      };
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody: {
+      content: {
+        /**
+         * @example {
+         *       "operation": "list",
+         *       "prefix": "clusters/"
+         *     }
+         */
+        'application/json': components['schemas']['ObjectQuery'];
+      };
+    };
+    responses: {
+      /** @description The fields of the operation. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['ObjectQueryResult'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `cluster.unknown`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request timeout: `http.too-slow`. */
+      408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `auth.session-expired`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request too large: `http.too-large`. */
+      413: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Unsupported media type: `http.wrong-type`. */
+      415: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `http.bad-body`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `download.too-many`, `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  readStoredObject: {
+    parameters: {
+      query?: never;
+      header?: {
+        /** @description The session’s token. */
+        'x-kloset-session'?: string;
+      };
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody: {
+      content: {
+        /**
+         * @example {
+         *       "name": "kloset.json"
+         *     }
+         */
+        'application/json': components['schemas']['ObjectRead'];
+      };
+    };
+    responses: {
+      /** @description The bytes, as they are stored. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/octet-stream': string;
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `cluster.unknown`, `storage.not-found`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request timeout: `http.too-slow`. */
+      408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `auth.session-expired`, `storage.frozen`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request too large: `http.too-large`. */
+      413: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Unsupported media type: `http.wrong-type`. */
+      415: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `storage.bad-range`, `http.bad-body`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `download.too-many`, `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  retrieveStoredObject: {
+    parameters: {
+      query?: never;
+      header?: {
+        /** @description The session’s token. */
+        'x-kloset-session'?: string;
+      };
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody: {
+      content: {
+        /**
+         * @example {
+         *       "name": "kloset.json",
+         *       "tier": "standard",
+         *       "days": 7
+         *     }
+         */
+        'application/json': components['schemas']['ObjectRetrievalRequest'];
+      };
+    };
+    responses: {
+      /** @description The state of the retrieval. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['ObjectRetrieval'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `cluster.unknown`, `storage.not-found`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request timeout: `http.too-slow`. */
+      408: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `auth.session-expired`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Request too large: `http.too-large`. */
+      413: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Unsupported media type: `http.wrong-type`. */
+      415: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Invalid request: `storage.no-such-tier`, `http.bad-body`. */
+      422: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `download.too-many`, `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  createTemporaryKey: {
+    parameters: {
+      query?: never;
+      header?: never;
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description The key. */
+      200: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/json': components['schemas']['TemporaryKey'];
+        };
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `auth.no-session`, `auth.role-needed`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Not found: `cluster.unknown`. */
+      404: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`. */
       503: {
         headers: {
           /** @description Seconds. */

@@ -114,6 +114,9 @@ export { createRowHasher } from './crypto/digests.ts';
 export {
   type ChunkKind,
   type PrecompressedSections,
+  type DecryptionKey,
+  deriveChunkSectionKeys,
+  fetchChunkKey,
   openChunk,
   type OpenChunk,
   encryptChunk,
@@ -416,7 +419,11 @@ export {
   computeMac,
   needsOwnerError,
   type EpochStart,
+  canDecryptChunks,
+  requireChunkDecryption,
 } from './keys/key-ring.ts';
+export { createDelegatedRing, deriveDelegatedKeys } from './keys/delegated-ring.ts';
+export { type ClusterObjects, viewClusterObjects } from './cluster/view-cluster-objects.ts';
 export { addEpoch, createMasterBundle, type MasterBundle, createOwnerRing } from './keys/master-bundle.ts';
 export { parseRemovedKeyFileDigest, withoutRemovedKeyFiles } from './keys/key-removal-marker.ts';
 export {

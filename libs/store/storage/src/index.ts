@@ -5,6 +5,7 @@
  */
 
 export {
+  type ByteRange,
   type ColdObjects,
   type HistoryOptions,
   type LifecycleRule,
@@ -42,7 +43,14 @@ export {
   withParameters,
 } from './address-parameters.ts';
 export { toPortableAddress, redactUrl, describeEndpointOverride } from './addresses.ts';
-export { type RetriedFailure, wrapStorage, withRetry, withSignal } from './storage-wrappers.ts';
+export {
+  createRetryRunner,
+  type RetriedFailure,
+  type RetryPolicy,
+  wrapStorage,
+  withRetry,
+  withSignal,
+} from './storage-wrappers.ts';
 export { findFrozenClass, isFrozenClass, getMinimumStorageDays } from './storage-class.ts';
 export {
   chownFile,
@@ -52,5 +60,6 @@ export {
 } from './local/file-ownership.ts';
 export { type CountingStorage, withRequestCounts } from './counting-storage.ts';
 export { isHidden, toNewestVersionInfo } from './object-history.ts';
+export { classifyConnectionError } from './http/error-descriptions.ts';
 export { viewAsOf } from './view-as-of.ts';
 export { computeFirstLockEnd, DEFAULT_LOCK, LOCK_MARGIN_MS } from './lock-period.ts';

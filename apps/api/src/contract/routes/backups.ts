@@ -129,6 +129,7 @@ export const requestBackup = defineRoute({
   description:
     'The snapshot contains everything that was written before the request. The request joins a backup that has not started yet (`joined` is true) and adds its labels to it. Otherwise a new backup is queued behind the running one. Repeating a request with the same `Idempotency-Key` within 24 hours returns the first response, or with `wait` waits for the same backup.',
   role: 'requester',
+  acceptsTemporaryKey: true,
   audit: { exempt: 'The snapshot records its requesters, and the audit report lists them.' },
   params: clusterParams,
   query: waitQuery,

@@ -100,6 +100,7 @@ export const confirmIncidents = defineRoute({
   description:
     'Ends the alarms of the named incidents. An administrator’s confirmation also releases the restore points that they hold, so restore what you need first. Restore points that stay held are listed as the problem `retention.held`. After confirming a new cluster, request a backup. The request can be repeated.',
   role: 'operator',
+  acceptsTemporaryKey: true,
   audit: { exempt: 'The confirmation entry names the caller.' },
   params: clusterParams,
   body: {

@@ -18,9 +18,9 @@ export function registerRecoveryFailureAdvice(
   session.report.adviseOnFailure(() => {
     if (!participants.some(({ hasJournal }) => hasJournal))
       return `No host was stopped or changed.\nTo try again: ${suggestRecoveryOfJournal(session, participants[0]!.journal)}`;
-    const { store, storeId, keyFile, keyCommand, passphraseFile } = session.repeatedOptions;
+    const { store, api, apiKeyFile, storeId, keyFile, keyCommand, passphraseFile } = session.repeatedOptions;
     const { cluster, asOf } = participants[0]!.journal.choices;
-    const storeOptions = isOtherStore ? { store: 'STORE' } : { store, storeId };
+    const storeOptions = isOtherStore ? { store: 'STORE' } : { store, api, apiKeyFile, storeId };
     return [
       describeRecoveryState(participants),
       `To resume the recovery: ${suggestRecoverForSameHosts(session, { ...storeOptions, asOf, cluster, keyFile, keyCommand, passphraseFile })}`,

@@ -18,8 +18,18 @@ export function describeIntrusion(
   { options, repeatedOptions, storeOptions }: Session,
   alarms: readonly string[],
 ): Finding {
-  const { store, storeId, cluster, keyFile, keyCommand, passphraseFile, sshProgram, distribution } =
-    repeatedOptions;
+  const {
+    store,
+    api,
+    apiKeyFile,
+    storeId,
+    cluster,
+    keyFile,
+    keyCommand,
+    passphraseFile,
+    sshProgram,
+    distribution,
+  } = repeatedOptions;
   const command = suggestCommand('recover', [], {
     // A distribution without a shell, such as Talos, has no hosts to name.
     ...((options.distribution === undefined || isHostKind(options.distribution)) && {
@@ -29,6 +39,8 @@ export function describeIntrusion(
     asOf: 'TIME',
     time: 'now',
     store,
+    api,
+    apiKeyFile,
     storeId,
     cluster,
     keyFile,

@@ -163,11 +163,10 @@ export async function listStepsAfterReplacement(
   const isStacked = newHosts.every(
     ({ hasControlPlane, hasEtcdPod }) => hasControlPlane !== false && hasEtcdPod !== false,
   );
-  const { action, command } = await describeProtection(session, participants);
   return [
     (await isBackedUpByServices(session, participants[0]!.journal.choices.cluster))
       ? "The services back up this cluster. If it has no join job, put the new hosts' addresses into its definition's `endpoints`."
-      : `Unless the services back up this cluster, the new hosts take no backups. The recovery sheet has any further options, such as --second-store. ${action}: ${command}`,
+      : await describeProtection(session, participants),
     ...(lostMembers.length === 0
       ? []
       : [
@@ -191,26 +190,31 @@ async function isBackedUpByServices({ openedStore }: Session, name: string): Pro
 async function describeProtection(
   { options, storeOptions, storeKind, repeatedOptions: { member, sshProgram } }: Session,
   participants: readonly Participant[],
-): Promise<ReturnType<typeof describeHowToProtectNewHosts>> {
+): Promise<string> {
+  const { store, ...keyOptions } = storeOptions;
+  if (store === undefined)
+    return 'The new hosts take no backups until `setup` has run on them. Ask the platform team for its command.';
   const { store: storeId, cluster } = participants[0]!.journal.choices;
   const isInstalled = await Promise.all(
     participants.map(({ operations }) =>
       operations.hasFile(`${CONFIG_FOLDER}/${CONFIG_FILES.settings}`).catch(() => false),
     ),
   );
-  return describeHowToProtectNewHosts(
+  const { action, command } = describeHowToProtectNewHosts(
     // A resumed recovery may not know its store.
     storeKind ?? 's3',
     {
       ssh: [...options.apiServers, ...options.ssh].join(','),
       member,
       sshProgram,
-      ...storeOptions,
+      store,
+      ...keyOptions,
       storeId,
       cluster,
     },
     participants.find((_, at) => isInstalled[at])?.name,
   );
+  return `Unless the services back up this cluster, the new hosts take no backups. The recovery sheet has any further options, such as --second-store. ${action}: ${command}`;
 }
 
 function adapt(lostHost: LostHost, { name, address }: HostIdentity): ReturnType<typeof adaptFilesToNewHost> {

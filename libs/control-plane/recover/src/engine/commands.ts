@@ -1,5 +1,5 @@
 /* The commands that the engine suggests. */
-import { type CommandOptions, suggestCommand } from '@etcd-kloset/errors';
+import { UsageError, type CommandOptions, suggestCommand } from '@etcd-kloset/errors';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { type Session } from './session.ts';
 
@@ -28,14 +28,38 @@ export function suggestRecoveryOfJournal(session: Session, journal: Journal): st
       });
 }
 
-export function suggestRecoveryFromMember({ repeatedOptions }: Session, cluster: string | undefined): string {
-  return suggestCommand('recover', [], {
+/** The member's data becomes a snapshot. An API key cannot store one, so its holder creates a local store for that. */
+export function suggestRecoveryFromMember(
+  { repeatedOptions, storeOptions }: Session,
+  cluster: string | undefined,
+): string {
+  const options = {
     fromMember: true,
     ...repeatedOptions,
     asOf: undefined,
     restoreManifests: undefined,
     cluster,
-  });
+  };
+  if (storeOptions.api === undefined) return suggestCommand('recover', [], options);
+  const [store, keyFile] = ['./member-data', './member-data.key'];
+  const withoutApi = {
+    ...options,
+    api: undefined,
+    apiKeyFile: undefined,
+    storeId: undefined,
+    store,
+    keyFile,
+  };
+  return `${suggestCommand('init', [store], { generateIdentity: keyFile })} ; ${suggestCommand('recover', [], withoutApi)}`;
+}
+
+/** @throws UsageError if the command uses the API */
+export function requireStoreForMemberData(session: Session): void {
+  if (session.storeOptions.api === undefined) return;
+  throw new UsageError(
+    "A recovery from a member stores that member's data as a snapshot, which an API key cannot do.",
+    `No host was changed. Use a local store for it: ${suggestRecoveryFromMember(session, session.options.cluster)}`,
+  );
 }
 
 /** Returns a command for the same hosts, without the store and the choices of a recovery. */

@@ -367,11 +367,11 @@ function chooseMembers(
 }
 
 function listStoreCliArguments({
-  storeOptions: { store, asOf, keyFile, passphraseFile },
+  storeOptions: { store = 'STORE', api, apiKeyFile, asOf, keyFile, passphraseFile },
 }: Session): string[] {
   return [
-    '--store',
-    store,
+    ...(api === undefined ? ['--store', store] : ['--api', api]),
+    ...(apiKeyFile === undefined ? [] : ['--api-key-file', apiKeyFile]),
     ...(asOf === undefined ? [] : ['--as-of', asOf]),
     ...keyFile.flatMap((file) => ['--key-file', file]),
     ...passphraseFile.flatMap((file) => ['--passphrase-file', file]),

@@ -40,12 +40,14 @@ import { listHostsWithJournal, needsStoreToResume, rebuildInterruptedRecovery } 
 import { runRecovery } from './run-recovery.ts';
 import { type RecoverRequest, type Session, startSession, withOpenStore } from './session.ts';
 import { undoRecovery } from './undo.ts';
+import { requireStoreForMemberData } from './commands.ts';
 
 /** Begins, resumes, undoes or checks a recovery, or rejoins hosts. @returns the exit code */
 export async function recover(request: RecoverRequest): Promise<0 | 1> {
   const session = startSession(request);
   const { options, report } = session;
   try {
+    if (options.fromMember === true) requireStoreForMemberData(session);
     await removeAbandonedPlaintextFolders(report);
     if (options.rehearse === true) return await withOpenStore(session, rehearseRecovery);
     // Without SSH and a shell, as on Talos, there is no host to inspect.

@@ -72,9 +72,11 @@ export interface RecoverRequest {
   readonly options: RecoverOptions;
   /** The options that a suggested `recover` command repeats. They do not include the restore point. */
   readonly repeatedOptions: CommandOptions['recover'];
-  /** The options that name the store and its key in a command that runs in another shell. */
+  /** The options that name the store and its key, or the API and its key, in a command that runs in another shell. */
   readonly storeOptions: {
-    readonly store: string;
+    readonly store?: string | undefined;
+    readonly api?: string | undefined;
+    readonly apiKeyFile?: string | undefined;
     readonly asOf?: string | undefined;
     readonly keyFile: readonly string[];
     readonly passphraseFile: readonly string[];

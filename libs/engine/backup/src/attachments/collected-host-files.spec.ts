@@ -39,8 +39,11 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const read = (cluster = 'prod'): Promise<EncryptedAttachment[]> =>
   readCollectedHostFiles(outputFile, writer, cluster, (warning) => warnings.push(warning));
-const decrypt = ({ name, encrypted }: EncryptedAttachment, ring = createOwnerRing(bundle)): string =>
-  Buffer.from(decryptOwnerOnlyAttachment(ring, ring.getClusterId('prod'), encrypted, name)).toString();
+const decrypt = async (
+  { name, encrypted }: EncryptedAttachment,
+  ring = createOwnerRing(bundle),
+): Promise<string> =>
+  Buffer.from(await decryptOwnerOnlyAttachment(ring, ring.getClusterId('prod'), encrypted, name)).toString();
 
 describe('collected host files', () => {
   it('keep their paths, modes and links, and only the owner can decrypt them', async () => {
@@ -51,10 +54,8 @@ describe('collected host files', () => {
       { name: CA_KEY, mode: 0o600, wholePath: true },
       { name: 'etc/kubernetes/pki/link.key', linkTo: 'ca.key' },
     ]);
-    expect(decrypt(files[0]!)).toBe('the private key');
-    expect(() => decrypt(files[0]!, writer)).toThrow(
-      expect.objectContaining({ code: 'key.needs-owner' }) as Error,
-    );
+    expect(await decrypt(files[0]!)).toBe('the private key');
+    await expect(decrypt(files[0]!, writer)).rejects.toMatchObject({ code: 'key.needs-owner' });
   });
 
   it("show the API server's version, which the services cannot read from the encrypted manifest", async () => {
@@ -75,7 +76,7 @@ describe('collected host files', () => {
     expect(readFileSync(outputFile, 'utf8')).toBe(first);
     writeFileSync(path.join(root, CA_KEY), 'a new key');
     await collector.collectToEncryptedFile();
-    expect((await read()).map((file) => decrypt(file))).toEqual(['a new key']);
+    expect(await Promise.all((await read()).map((file) => decrypt(file)))).toEqual(['a new key']);
   });
 
   it('are replaced by a warning with the cause while they cannot be read', async () => {

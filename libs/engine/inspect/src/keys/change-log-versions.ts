@@ -1,4 +1,5 @@
 import {
+  fetchChunkKey,
   chunkName,
   type Cluster,
   openChunk,
@@ -128,7 +129,7 @@ export class ChangeLogVersions {
       const chunkContext = { store: ring.store, cluster: clusterId };
       const openedChunk = openChunk(
         chunk,
-        (epoch) => ring.dataPrivateKey(epoch),
+        await fetchChunkKey(ring, chunk),
         chunkContext,
         chunkName(clusterId, segmentOutline.digest),
       );

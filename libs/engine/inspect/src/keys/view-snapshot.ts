@@ -1,5 +1,6 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
 import {
+  fetchChunkKey,
   chunkName,
   type Cluster,
   type IndexedChunk,
@@ -178,7 +179,7 @@ export async function readValues(
       const encryptedChunk = await readEncryptedChunk({ store, id }, digest, chunkSizesByDigest.get(digest));
       const valuesSection = openChunk(
         encryptedChunk,
-        (epoch) => ring.dataPrivateKey(epoch),
+        await fetchChunkKey(ring, encryptedChunk),
         chunkContext,
         chunkName(id, digest),
       ).decryptValues();

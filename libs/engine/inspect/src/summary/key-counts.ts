@@ -1,4 +1,5 @@
 import {
+  fetchChunkKey,
   chunkName,
   type Cluster,
   decodeRowsPayload,
@@ -95,9 +96,10 @@ async function countKeysInChunk(
 ): Promise<void> {
   const { ring, id } = cluster;
   const name = chunkName(id, chunk.digest);
+  const bytes = await readEncryptedChunk(cluster, chunk.digest, chunk.objectSize);
   const openedChunk = openChunk(
-    await readEncryptedChunk(cluster, chunk.digest, chunk.objectSize),
-    (epoch) => ring.dataPrivateKey(epoch),
+    bytes,
+    await fetchChunkKey(ring, bytes),
     { store: ring.store, cluster: id },
     name,
   );

@@ -85,7 +85,7 @@ export async function readAttachments(
         );
       }
       const plaintext =
-        encrypted === true ? decryptOwnerOnlyAttachment(cluster.ring, cluster.id, bytes, name) : bytes;
+        encrypted === true ? await decryptOwnerOnlyAttachment(cluster.ring, cluster.id, bytes, name) : bytes;
       countBytesAgainstLimit(plaintext.length - bytes.length);
       files.push({ name, mode: mode & 0o777, bytes: plaintext, wholePath, linkTo });
     }

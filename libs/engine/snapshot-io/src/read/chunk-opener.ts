@@ -1,5 +1,7 @@
 import { createHash, subtle } from 'node:crypto';
 import {
+  fetchChunkKey,
+  requireChunkDecryption,
   chunkName,
   readObject,
   requireMatchingDigest,
@@ -34,7 +36,7 @@ export function createChunkReader<Done>(
   processChunk: (chunk: OpenJob) => Promise<Done>,
 ): (digest: string) => Promise<Done> {
   const { ring, id } = cluster;
-  const epochPrivateKeyPairs = ring.epochs.map(({ epoch }) => [epoch, ring.dataPrivateKey(epoch)] as const);
+  requireChunkDecryption(ring);
   // The snapshot's map does not list the chunks of attachments, so their size limit is `MAX_ATTACHMENT_CHUNK_BYTES`.
   const objectSizeByDigest = new Map([
     ...snapshotMap.rowChunks.map(({ digest, objectSize }) => [digest, objectSize] as const),
@@ -53,6 +55,7 @@ export function createChunkReader<Done>(
           requireMatchingDigest(bytes, digest, name);
           throw tooLargeError;
         }
+        const getKey = await fetchChunkKey(ring, bytes);
         return processChunk({
           kind: 'open',
           bytes,
@@ -60,7 +63,7 @@ export function createChunkReader<Done>(
           name,
           store: ring.store,
           cluster: id,
-          privateKeys: epochPrivateKeyPairs,
+          privateKeys: ring.epochs.map(({ epoch }) => [epoch, getKey(epoch)]),
         });
       },
     );

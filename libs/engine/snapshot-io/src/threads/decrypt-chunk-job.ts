@@ -1,4 +1,10 @@
-import { KlosetStoreError, openChunk, requireMatchingDigest, type OpenChunk } from '@etcd-kloset/kloset';
+import {
+  type DecryptionKey,
+  KlosetStoreError,
+  openChunk,
+  requireMatchingDigest,
+  type OpenChunk,
+} from '@etcd-kloset/kloset';
 import { type OpenedChunk, type OpenJob } from './thread-messages.ts';
 
 /** Verifies, decrypts and decompresses a chunk. @throws KlosetStoreError */
@@ -22,7 +28,7 @@ export function verifyAndOpenChunk(
   actualDigest?: string,
 ): OpenChunk {
   requireMatchingDigest(bytes, digest, name, actualDigest);
-  const findPrivateKey = (epoch: number): Uint8Array => {
+  const findPrivateKey = (epoch: number): DecryptionKey => {
     const epochAndPrivateKey = privateKeys.find(([keyEpoch]) => keyEpoch === epoch);
     if (epochAndPrivateKey === undefined) {
       throw new KlosetStoreError(

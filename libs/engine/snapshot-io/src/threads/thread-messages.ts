@@ -1,4 +1,4 @@
-import { type ChunkKind } from '@etcd-kloset/kloset';
+import { type DecryptionKey, type ChunkKind } from '@etcd-kloset/kloset';
 import { type ScanResult } from '../scan/scan-result.ts';
 import { type PortableError } from './portable-error.ts';
 
@@ -59,8 +59,8 @@ export interface OpenJob {
   readonly name: string;
   readonly store: string;
   readonly cluster: string;
-  /** Private keys by epoch. */
-  readonly privateKeys: readonly (readonly [epoch: number, key: Uint8Array])[];
+  /** The keys that may open the chunk, by epoch. */
+  readonly privateKeys: readonly (readonly [epoch: number, key: DecryptionKey])[];
 }
 
 /** An encrypted chunk of rows whose keys are to be hashed. */

@@ -98,8 +98,15 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     const saved = (await registry.getFromStore('prod'))!;
     expect(() => maintenanceCipher.decryptCredentials(saved, payload)).toThrow('maintenance key');
     const { encrypted } = (await read()).attachments[0]!;
-    expect(() => decryptOwnerOnlyAttachment(cluster.ring, cluster.id, encrypted, 'a')).toThrow("owner's key");
-    const plain = decryptOwnerOnlyAttachment(createOwnerRing(place.main.bundle), cluster.id, encrypted, 'a');
+    await expect(decryptOwnerOnlyAttachment(cluster.ring, cluster.id, encrypted, 'a')).rejects.toThrow(
+      "owner's key",
+    );
+    const plain = await decryptOwnerOnlyAttachment(
+      createOwnerRing(place.main.bundle),
+      cluster.id,
+      encrypted,
+      'a',
+    );
     expect(Buffer.from(plain).toString()).toBe('the CA key');
   });
 

@@ -22,6 +22,8 @@ const accessSchema = z.object({
   revision: z.number().optional(),
   /** The UIDs of the Kubernetes objects that a revert has deleted. */
   deletedUids: z.array(z.string()).optional(),
+  /** The id that the entries of one command share, if it used the API. The first of them opened the session. */
+  session: z.string().optional(),
 });
 
 export const ACCESS_ENTRY: JournalEntryType<z.infer<typeof accessSchema>> = {
@@ -51,7 +53,8 @@ export async function recordAccess(
   { actor, warn }: AccessRecorder,
 ): Promise<string | undefined> {
   try {
-    return await appendWithDeadline(cluster, ACCESS_ENTRY, record, actor);
+    return await (cluster.store.recorder?.recordAccess(record) ??
+      appendWithDeadline(cluster, ACCESS_ENTRY, record, actor));
   } catch (error) {
     warn(`this access is not recorded in the audit trail: ${describeError(error)}`);
     return undefined;

@@ -30,6 +30,8 @@ export interface KeyRing {
   readonly epochs: readonly EpochStart[];
   /** The owner has agreed to read the snapshots and changes that were written with retired keys. */
   readonly allowsRetiredKeys?: boolean | undefined;
+  /** Set if the ring can decrypt its cluster's chunks without the private data keys. See `createDelegatedRing`. */
+  readonly delegation?: Delegation | undefined;
 
   /**
    * Returns the id of a cluster's folder.
@@ -57,6 +59,23 @@ export interface KeyRing {
   ownerPrivateKey(epoch: number): Uint8Array;
   /** Returns the public key of `ownerPrivateKey`. Credentials from earlier releases may lack it. */
   ownerPublicKey(epoch: number): Uint8Array | undefined;
+}
+
+/** What the holder of an owner key grants in place of the private data keys. */
+export interface Delegation {
+  /** Asks the owner for the result of `deriveChunkSectionKeys`. */
+  readonly fetchSectionKeys: (epoch: number, encapsulatedKey: Uint8Array) => Promise<readonly Uint8Array[]>;
+  /** Encrypts the cluster's key lists in the local cache. */
+  readonly keyListKey: Uint8Array;
+}
+
+export function canDecryptChunks({ role, delegation }: KeyRing): boolean {
+  return role === 'owner' || delegation !== undefined;
+}
+
+/** @throws `key.needs-owner` */
+export function requireChunkDecryption(ring: KeyRing): void {
+  if (!canDecryptChunks(ring)) throw needsOwnerError(ring.role);
 }
 
 export interface EpochStart {

@@ -21,6 +21,7 @@ import {
   type XWingPrivateKey,
   type XWingPublicKey,
 } from '../crypto/x-wing.ts';
+import { type KeyRing } from '../keys/key-ring.ts';
 
 /** What the sections of a chunk hold. */
 export const CHUNK_KINDS = ['rows', 'buckets', 'blocks'] as const;
@@ -30,6 +31,8 @@ export type ChunkKind = (typeof CHUNK_KINDS)[number];
 const SECTION_OVERHEAD = TAG_BYTES;
 
 const ENC_BYTES = 1120;
+/** A chunk has an index section and a values section. */
+const SECTION_COUNT = 2;
 /** The header, the kind, and the plain and encrypted size of each of the two sections. */
 const HEAD_BYTES = HEADER_BYTES + 1 + 16;
 /**
@@ -133,6 +136,55 @@ export function findChunkTooLargeError(bytes: Uint8Array, name: string): KlosetS
   );
 }
 
+/** An epoch's private data key, or the keys of one chunk's sections. */
+export type DecryptionKey = Uint8Array | { readonly sectionKeys: readonly Uint8Array[] };
+
+/**
+ * Returns the lookup of the key with which a ring opens a chunk. A delegated ring asks its owner first. Opening the
+ * chunk reports a malformed header, and not this function.
+ *
+ * @param bytes at least the first {@link CHUNK_PREFIX_BYTES} bytes of an intact chunk
+ */
+export async function fetchChunkKey(
+  ring: KeyRing,
+  bytes: Uint8Array,
+): Promise<(epoch: number) => DecryptionKey> {
+  if (ring.delegation === undefined) return (epoch) => ring.dataPrivateKey(epoch);
+  const prefix = Buffer.from(bytes.subarray(0, CHUNK_PREFIX_BYTES));
+  const sectionKeys =
+    prefix.length < CHUNK_PREFIX_BYTES
+      ? []
+      : await ring.delegation.fetchSectionKeys(
+          prefix.readUInt32LE(HEADER_BYTES - 4),
+          prefix.subarray(HEAD_BYTES),
+        );
+  return () => ({ sectionKeys });
+}
+
+/**
+ * Derives the keys of a chunk's sections from its encapsulated key. The caller need not trust that value: HPKE's `info`
+ * binds the result to the given cluster, so the header of another cluster's chunk yields keys that open nothing.
+ *
+ * @returns no keys for an unknown epoch or a malformed encapsulated key
+ * @throws `key.needs-owner`
+ */
+export function deriveChunkSectionKeys(
+  ring: KeyRing,
+  cluster: string,
+  epoch: number,
+  encapsulatedKey: Uint8Array,
+): Uint8Array[] {
+  if (!ring.epochs.some((each) => each.epoch === epoch)) return [];
+  const privateKey = ring.dataPrivateKey(epoch);
+  const context = buildChunkEncryptionContext({ store: ring.store, cluster, epoch });
+  try {
+    return deriveSectionKeys(privateKey, encapsulatedKey, context, SECTION_COUNT);
+  } catch (error) {
+    if (error instanceof KlosetStoreError && error.code === 'seal.does-not-open') return [];
+    throw error;
+  }
+}
+
 export interface OpenChunk {
   readonly kind: ChunkKind;
   decryptIndex(): Uint8Array;
@@ -145,13 +197,13 @@ export interface OpenChunk {
  * Opens a chunk. Each section is decrypted only when it is requested.
  *
  * @param bytes the whole object. The caller must have verified its SHA-256 against its name
- * @param getPrivateKey returns the private key of an epoch
+ * @param getKey the result of {@link fetchChunkKey}
  * @param name the object's name in the store, for errors
  * @throws `object.malformed`, `store.newer-format`, `seal.does-not-open`
  */
 export function openChunk(
   bytes: Uint8Array,
-  getPrivateKey: (epoch: number) => Uint8Array,
+  getKey: (epoch: number) => DecryptionKey,
   key: Omit<ChunkKey, 'epoch'>,
   name: string,
 ): OpenChunk {
@@ -161,7 +213,7 @@ export function openChunk(
     reader,
     opener: decrypter,
     head: headerBytes,
-  } = parseChunkPrefix(bytes, getPrivateKey, key, name);
+  } = parseChunkPrefix(bytes, getKey, key, name);
   const ciphertexts = sectionSizes.map((size) => reader.readBytes(size.sealed));
   reader.requireEnd();
   const decryptSection = (i: number): readonly [bytes: Uint8Array, size: number] => {
@@ -200,7 +252,7 @@ export function openChunk(
 /** Parses the bytes before the sections and prepares their decryption. */
 function parseChunkPrefix(
   bytes: Uint8Array,
-  getPrivateKey: (epoch: number) => Uint8Array,
+  getKey: (epoch: number) => DecryptionKey,
   key: Omit<ChunkKey, 'epoch'>,
   name: string,
 ) {
@@ -211,7 +263,7 @@ function parseChunkPrefix(
   const sectionSizes = [0, 1].map(() => ({ plain: reader.u32(), sealed: reader.u32() }));
   const encapsulatedKey = reader.readBytes(ENC_BYTES);
   const decrypter = createSectionDecrypter(
-    getPrivateKey(epoch),
+    getKey(epoch),
     encapsulatedKey,
     buildChunkEncryptionContext({ ...key, epoch }),
     sectionSizes.length,
@@ -243,7 +295,7 @@ export const CHUNK_PREFIX_BYTES = HEAD_BYTES + ENC_BYTES;
  */
 export function decryptIndexSection(
   leadingBytes: Uint8Array,
-  getPrivateKey: (epoch: number) => Uint8Array,
+  getKey: (epoch: number) => DecryptionKey,
   key: Omit<ChunkKey, 'epoch'>,
   name: string,
 ): Uint8Array {
@@ -253,7 +305,7 @@ export function decryptIndexSection(
     reader,
     opener: decrypter,
     head: headerBytes,
-  } = parseChunkPrefix(leadingBytes, getPrivateKey, key, name);
+  } = parseChunkPrefix(leadingBytes, getKey, key, name);
   const [{ plain: plainSize, sealed: encryptedSize }] = sectionSizes as [(typeof sectionSizes)[0]];
   if (kind !== 'rows' || plainSize > MAX_INDEX)
     throw decompressionError(name, new RangeError('it is not a chunk of rows'));
@@ -322,28 +374,39 @@ interface SectionDecrypter {
 }
 
 /**
- * @param privateKey `KeyRing.dataPrivateKey(context.epoch)`. Its parsed form is cached per array
+ * @param key usually `KeyRing.dataPrivateKey(context.epoch)`, whose parsed form is cached per array
  * @param count the number of sections in the chunk
  * @throws `seal.does-not-open` if `enc` is malformed. Most wrong values fail only when a section is decrypted
  */
 export function createSectionDecrypter(
-  privateKey: Uint8Array,
+  key: DecryptionKey,
   enc: Uint8Array,
   context: ObjectContext,
   count: number,
 ): SectionDecrypter {
+  const sectionKeys = 'sectionKeys' in key ? key.sectionKeys : deriveSectionKeys(key, enc, context, count);
+  return {
+    decrypt(index, ciphertext, aad = NO_AAD) {
+      const sectionKey = sectionKeys[index];
+      const plaintext = sectionKey && decryptWithOneTimeKey(sectionKey, aad, ciphertext);
+      if (plaintext === undefined) throw decryptionError(context);
+      return plaintext;
+    },
+  };
+}
+
+function deriveSectionKeys(
+  privateKey: Uint8Array,
+  enc: Uint8Array,
+  context: ObjectContext,
+  count: number,
+): Uint8Array[] {
   const exporter = createHpkeExporter(
     CHUNK_SUITE,
     decapsulateSecret(privateKey, enc, context),
     encodeContext(context),
   );
-  return {
-    decrypt(index, ciphertext, aad = NO_AAD) {
-      const plaintext = decryptWithOneTimeKey(deriveSectionKey(exporter, index, count), aad, ciphertext);
-      if (plaintext === undefined) throw decryptionError(context);
-      return plaintext;
-    },
-  };
+  return Array.from({ length: count }, (_, index) => deriveSectionKey(exporter, index, count));
 }
 
 function deriveSectionKey(exporter: HpkeExporter, index: number, count: number): Uint8Array {

@@ -3,7 +3,7 @@ import { decryptMetadata, encryptMetadata, type MetadataKeyAndContext } from '..
 import { deriveKey } from '../crypto/object-context.ts';
 import { KlosetStoreError } from '../errors.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { openChunk, encryptChunk, findChunkTooLargeError } from './chunk-object.ts';
+import { fetchChunkKey, openChunk, encryptChunk, findChunkTooLargeError } from './chunk-object.ts';
 import { FORMAT_VERSION } from './header.ts';
 
 /** What the encryption of a cluster's etcd credentials depends on. */
@@ -83,18 +83,18 @@ export function encryptOwnerOnlyAttachment(
  * @param name the attachment's name, for errors
  * @throws KlosetStoreError `key.needs-owner`, `seal.does-not-open`, `object.malformed`, `object.too-large`
  */
-export function decryptOwnerOnlyAttachment(
+export async function decryptOwnerOnlyAttachment(
   ring: KeyRing,
   cluster: string,
   encrypted: Uint8Array,
   name: string,
-): Uint8Array {
+): Promise<Uint8Array> {
   const chunkBytes = encrypted.subarray(NOTICE.length);
   const tooLargeError = findChunkTooLargeError(chunkBytes, name);
   if (tooLargeError !== undefined) throw tooLargeError;
   const chunk = openChunk(
     chunkBytes,
-    (epoch) => ring.dataPrivateKey(epoch),
+    await fetchChunkKey(ring, chunkBytes),
     { store: ring.store, cluster },
     name,
   );

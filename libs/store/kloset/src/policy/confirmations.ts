@@ -52,6 +52,7 @@ export async function confirmIncidents(
     rejected,
   }: { readonly actor?: string | undefined; readonly rejected?: readonly string[] | undefined } = {},
 ): Promise<void> {
+  if (cluster.store.recorder !== undefined) return cluster.store.recorder.confirmIncidents(incidents);
   await ensurePruneFence(cluster);
   await appendJournalEntry(
     cluster,

@@ -6,7 +6,12 @@ import { FORMAT_VERSION } from '../objects/header.ts';
 import { type Cluster, readEncryptedChunk } from '../cluster/cluster-folder.ts';
 import { KlosetStoreError } from '../errors.ts';
 import { type RowChunk } from '../format/snapshot-map.ts';
-import { readIndexEndOffset, CHUNK_PREFIX_BYTES, decryptIndexSection } from '../objects/chunk-object.ts';
+import {
+  fetchChunkKey,
+  readIndexEndOffset,
+  CHUNK_PREFIX_BYTES,
+  decryptIndexSection,
+} from '../objects/chunk-object.ts';
 
 /**
  * Listing the etcd keys of a large snapshot means merging all of its chunks, so the result is kept in the
@@ -54,7 +59,7 @@ export async function cacheKeyList(
 function buildEncryptionParams({ ring, id: cluster }: Cluster, id: string): MetadataKeyAndContext {
   const { store, epoch } = ring;
   return {
-    key: deriveKey(ring.dataPrivateKey(epoch), 'key-list'),
+    key: ring.delegation?.keyListKey ?? deriveKey(ring.dataPrivateKey(epoch), 'key-list'),
     context: { format: FORMAT_VERSION, store, cluster, kind: 'key-list', id, epoch },
   };
 }
@@ -76,25 +81,26 @@ export async function readChunkIndexSection(
   const { store, ring, id } = cluster;
   const name = chunkName(id, chunk.digest);
   const cacheName = keySectionCacheName(id, chunk.digest);
-  const decryptIndexFromPrefix = (beginning: Uint8Array): Uint8Array =>
+  const decryptIndexFromPrefix = async (beginning: Uint8Array): Promise<Uint8Array> =>
     decryptIndexSection(
       beginning,
-      (epoch) => ring.dataPrivateKey(epoch),
+      await fetchChunkKey(ring, beginning),
       { store: ring.store, cluster: id },
       name,
     );
   const cachedBytes = await store.cache?.get(cacheName);
   if (cachedBytes !== undefined) {
     try {
-      return decryptIndexFromPrefix(cachedBytes);
+      return await decryptIndexFromPrefix(cachedBytes);
     } catch (error) {
       rethrowKeyError(error);
+      if (!(error instanceof KlosetStoreError)) throw error;
       await store.cache?.evict(cacheName);
     }
   }
   try {
     const prefixBytes = await readChunkPrefix(cluster, chunk, name, signal);
-    const indexSection = decryptIndexFromPrefix(prefixBytes);
+    const indexSection = await decryptIndexFromPrefix(prefixBytes);
     await store.cache?.put(cacheName, prefixBytes);
     return indexSection;
   } catch (error) {

@@ -1,6 +1,7 @@
 import { type Storage } from '@etcd-kloset/storage';
 import { HOUR_MS } from '@etcd-kloset/timing';
 import { type ObjectCache } from '../cache/disk-cache.ts';
+import type { AccessRecord } from '../audit/access-records.ts';
 import type { ReadMemo } from './read-memo.ts';
 
 /** A handle for an opened store. It holds no keys. */
@@ -31,6 +32,14 @@ export interface Store {
   readonly restoreRootFiles?: (() => Promise<void>) | undefined;
   /** Set by `withMarkersBufferedIfFull`. It writes the markers of a cluster's folder that are only in memory. */
   readonly writeDeferredMarkers?: ((cluster: string) => Promise<void>) | undefined;
+  /** Set if the storage is read-only, and the API writes the records of this reader. */
+  readonly recorder?: Recorder | undefined;
+}
+
+/** Writes the only two kinds of journal entry that a reader of one cluster needs. */
+interface Recorder {
+  readonly recordAccess: (record: AccessRecord) => Promise<string>;
+  readonly confirmIncidents: (incidents: readonly string[]) => Promise<void>;
 }
 
 /** An object that was read from an intact older version. */

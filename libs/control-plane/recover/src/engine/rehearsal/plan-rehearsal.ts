@@ -83,6 +83,9 @@ export async function planRehearsal(session: Session, openedPoint: OpenedPoint):
   };
 }
 
+/** `drill` needs the store. With an API key, restoring a file tests the same. */
 export function suggestDrill({ storeOptions }: Session, cluster: string): string {
+  if (storeOptions.api !== undefined)
+    return suggestCommand('restore', ['latest'], { ...storeOptions, cluster, output: 'snapshot.db' });
   return suggestCommand('drill', [], { ...storeOptions, cluster });
 }

@@ -75,7 +75,7 @@ async function rehearse(session: Session, host: Host, plan: RehearsalPlan): Prom
   const { operations } = host;
   const { snapshot, bumpRevision, baseState } = plan.point;
   const folder = await operations.beginRehearsal(estimateRestoredDatabaseBytes(snapshot.summary));
-  await confirmPlan(session, formatPlan(host, plan));
+  await confirmPlan(session, formatPlan(session, host, plan));
   const startedAt = performance.now();
   const tools = await providePrograms(session, host, plan, folder).catch((error: unknown) => {
     // An etcdutl that does not even print its version says nothing about the backup.
@@ -111,7 +111,11 @@ async function rehearse(session: Session, host: Host, plan: RehearsalPlan): Prom
   };
 }
 
-function formatPlan({ name }: Host, { point, apiServer, filesSnapshot, warnings }: RehearsalPlan): string {
+function formatPlan(
+  { storeOptions }: Session,
+  { name }: Host,
+  { point, apiServer, filesSnapshot, warnings }: RehearsalPlan,
+): string {
   return [
     `Restore point: ${formatRestorePoint(point)}`,
     ...describeEndedLeases(point.leases),
@@ -122,7 +126,7 @@ function formatPlan({ name }: Host, { point, apiServer, filesSnapshot, warnings 
       ...(apiServer === undefined
         ? []
         : ['decrypt every Secret', `start ${apiServer.image} with the files of snapshot ${filesSnapshot!}`]),
-      'remove the sandbox and the folder, and record the result in the store',
+      `remove the sandbox and the folder${storeOptions.api === undefined ? ', and record the result in the store' : ''}`,
     ]),
   ].join('\n');
 }

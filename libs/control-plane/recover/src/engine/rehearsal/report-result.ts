@@ -49,8 +49,11 @@ export async function reportResult(
       report.warn(describeError(error));
       return undefined;
     });
-  const reportId = verdict === 'inconclusive' ? undefined : await record();
-  if (reportId === undefined) {
+  const usesApi = session.storeOptions.api !== undefined;
+  const reportId = verdict === 'inconclusive' || usesApi ? undefined : await record();
+  if (usesApi)
+    report.note('an API key cannot sign a drill report, so `status` does not count this rehearsal');
+  else if (reportId === undefined) {
     const remedy =
       verdict === 'inconclusive'
         ? `To record a test of the key and etcd's data, run: ${suggestDrill(session, summary.cluster)}`

@@ -1,0 +1,28 @@
+import { type ClusterView } from '@etcd-kloset/inspect';
+import { type Cluster, readSummary, type SnapshotSummary } from '@etcd-kloset/kloset';
+import type { ApiInvocation } from '../api/api-connection.ts';
+import { CliError } from '../cli-error.ts';
+
+/**
+ * Asks the services for the backup before a write-back. They read the etcd of the cluster's definition, which must be the
+ * one in `--endpoints`.
+ *
+ * @throws CliError `write-back.no-backup`; the errors of `requestBackup`
+ */
+export async function requestBackupOfLiveCluster(
+  api: string,
+  cluster: Cluster,
+  { clusterId, revision }: Pick<ClusterView, 'clusterId' | 'revision'>,
+  labels: Record<string, string>,
+  invocation: ApiInvocation,
+): Promise<SnapshotSummary> {
+  const { requestBackup } = await import('../api/request-backup.ts');
+  const { snapshot } = await requestBackup(api, invocation, { labels });
+  const summary = await readSummary(cluster, snapshot);
+  if (summary.etcd.clusterId === clusterId && summary.revision >= revision) return summary;
+  throw new CliError(
+    'write-back.no-backup',
+    `nothing was written, because the backup ${snapshot} that the services took is not of the etcd in --endpoints`,
+    { advice: `Check that --endpoints names the members of ${summary.cluster}.`, context: { snapshot } },
+  );
+}
