@@ -9,6 +9,7 @@ import { createServer, request } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { findCommands } from '@etcd-kloset/cli/testing';
 import { bodyOf } from '@etcd-kloset/client';
 import { generateIdentity } from '@etcd-kloset/kloset';
@@ -27,7 +28,7 @@ import {
   startReaper,
   temporaryFolder,
 } from '@etcd-kloset/testing';
-import { pollUntil } from '@etcd-kloset/timing';
+import { MINUTE_MS, pollUntil } from '@etcd-kloset/timing';
 import { parse, stringify } from 'yaml';
 import { listShellBlocks, text } from '../../shipping/support/repository.ts';
 import { type CommandResult, PROGRAM, runCommand, runJson } from '../support/command.ts';
@@ -70,6 +71,7 @@ await describeWith(
     let slack: WebhookReceiver;
     let system: TestSystem;
     let api: ServiceProcess;
+    let keysDeletedAtMs = 0;
     let configuration: Required<ConfigurationInput>;
 
     const runAsTeam = (...words: string[]): Promise<CommandResult> => runCommand(words, env, home);
@@ -290,6 +292,7 @@ await describeWith(
     it("restores an application's deleted keys, and can undo that", async () => {
       const before = await readKeys('/gateway/');
       await hosts[0]!.withClient((client) => client.delete('/gateway/', '/gateway0'));
+      keysDeletedAtMs = Date.now();
       const command = await awaitAlert('Mass deletion', 'write-back');
       expect(
         await runAsTeam(
@@ -343,6 +346,8 @@ await describeWith(
         }
         const before = await readData();
         await expectSuccess(['backup', '--cluster', 'prod']);
+        // Deletions in neighbouring minutes count as one incident.
+        await sleep(Math.max(0, (Math.floor(keysDeletedAtMs / MINUTE_MS) + 2) * MINUTE_MS - Date.now()));
         await kube.client.delete('/api/v1/namespaces/shop');
         await pollUntil(async () =>
           (await readKeys('/registry/namespaces/')).every((each) => !each.includes('/shop=')),
