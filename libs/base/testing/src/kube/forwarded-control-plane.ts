@@ -41,6 +41,7 @@ export async function startForwardedControlPlane(
       `--etcd-certfile=${clientCertificate.cert}`,
       `--etcd-keyfile=${clientCertificate.key}`,
       '--kubelet-preferred-address-types=InternalIP',
+      `--client-ca-file=${certificates.ca}`,
     ],
   });
   const { client } = apiserver;
