@@ -16,8 +16,8 @@ import { ClusterActions } from './cluster-actions.tsx';
 import { ClusterOverview } from './cluster-overview.tsx';
 import { clusterQuery } from './cluster-queries.ts';
 import { type Probe, ConnectionTestResult } from './members-table.tsx';
+import RestoreView from './restore-view.tsx';
 
-const RestoreView = lazy(() => import('./restore-view.tsx'));
 const SettingsTab = lazy(() => import('../cluster-form/settings-tab.tsx'));
 
 const TABS = [
