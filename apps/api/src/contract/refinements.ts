@@ -3,6 +3,7 @@
  * API rejects. This table states them in JSON Schema's terms.
  */
 import {
+  apiServerSchema,
   cronSchema,
   endpointPatternSchema,
   endpointSchema,
@@ -21,6 +22,7 @@ export const FORMATS = {
   cron: 'a cron expression of five fields that fires at least once',
   'time-zone': 'the name of an IANA time zone',
   'etcd-endpoint': '`host:port`, `http://host:port` or `https://host:port`',
+  'https-origin': '`https://host` or `https://host:port`',
   'endpoint-pattern': 'a host name with `*`, an IP address or a CIDR range, with an optional `:PORT`',
 } as const;
 export type Format = keyof typeof FORMATS;
@@ -45,6 +47,7 @@ export const REFINEMENTS: ReadonlyMap<z.core.$ZodType, Keywords> = new Map<z.cor
   [timeZoneSchema, { format: 'time-zone' }],
   [endpointSchema, { format: 'etcd-endpoint' }],
   [endpointPatternSchema, { format: 'endpoint-pattern' }],
+  [apiServerSchema, { format: 'https-origin' }],
   [labelsSchema, { maxProperties: MAX_LABELS }],
   [
     nameSchema,

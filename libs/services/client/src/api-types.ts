@@ -2238,6 +2238,7 @@ export interface components {
           namespace: string;
         }[];
         /**
+         * Format: https-origin
          * @description The URL of the API server.
          * @example https://10.0.0.10:6443
          */
@@ -2656,6 +2657,7 @@ export interface components {
           namespace: string;
         }[];
         /**
+         * Format: https-origin
          * @description The URL of the API server.
          * @example https://10.0.0.10:6443
          */
@@ -6327,6 +6329,7 @@ export interface components {
         renewAt: string;
         token: string;
         /**
+         * Format: https-origin
          * @description The URL of the API server.
          * @example https://10.0.0.10:6443
          */
@@ -6862,6 +6865,7 @@ export interface components {
           namespace: string;
         }[];
         /**
+         * Format: https-origin
          * @description The URL of the API server.
          * @example https://10.0.0.10:6443
          */

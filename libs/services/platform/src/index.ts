@@ -27,6 +27,7 @@ export {
   type WebhookConfig,
 } from './config/configuration.ts';
 export {
+  apiServerSchema,
   clusterDefinitionSchema,
   type ClusterRequest,
   clusterRequestSchema,

@@ -44,6 +44,7 @@ export const EXEMPT_COMMANDS: Readonly<Record<string, string>> = {
   'rehearsal-sandbox': 'Only `recover` starts it.',
   'recover-agent': 'Only `recover` starts it.',
   setup: 'It needs hosts, so setup.compat-spec.ts tests it.',
+  join: 'It needs a host and the services, so join.e2e-spec.ts tests it.',
   revert: 'It needs a Kubernetes cluster, so revert.compat-spec.ts tests it.',
   'clusters add': 'It changes only a file on this machine, so remembered-clusters.int-spec.ts tests it.',
   'clusters list': 'It has no store and no selector.',

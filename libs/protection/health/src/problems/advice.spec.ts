@@ -41,6 +41,7 @@ const CLUSTERS: Record<string, Partial<ClusterEvidence>> = {
   inherited: { policy: { inheritedSnapshot: 'c', isPaused: true, scheduleWarning: 'It is too slow.' } },
   future: { backups: { ...backups, restorable: { ...snapshot, time: ago(-600) } }, droppedAt: ago(1) },
   old: { policy: { rpoMs: 1, warnDrillAgeMs: 1 }, certificateExpiresAt: ago(1), hostFilesProblem: 'missing' },
+  joined: { joinConfirmedAt: ago(24 * 60) },
   due: { policy: { warnAgeMs: 1 }, drill: { time: ago(1), passed: false }, damageFoundAt: ago(1) },
   log: { changeLog: { unusable: 'gap', mismatch: 'hash' }, follower: { storedUntil: ago(9), maxLagMs: 1 } },
   held: {

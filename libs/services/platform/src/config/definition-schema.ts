@@ -28,6 +28,12 @@ export const endpointSchema = z
   .check(toZodCheck(findEndpointProblem))
   .meta({ description: 'host:port, http://host:port or https://host:port' });
 
+export const apiServerSchema = z
+  .string()
+  .max(300)
+  .check(toZodCheck(findApiServerProblem))
+  .meta({ description: 'The URL of the API server.', examples: ['https://10.0.0.10:6443'] });
+
 export const ENDPOINT_PATTERN_RULE =
   'is not a host name (such as *.shop.svc), an IP address or a CIDR range, with an optional :PORT';
 
@@ -165,11 +171,7 @@ const kubernetesName = z
 /** Only the API accepts this field, because its token is a stored credential. */
 const portForward = z
   .strictObject({
-    server: z
-      .string()
-      .max(300)
-      .check(toZodCheck(findApiServerProblem))
-      .meta({ description: 'The URL of the API server.', examples: ['https://10.0.0.10:6443'] }),
+    server: apiServerSchema,
     pods: z
       .array(z.strictObject({ endpoint: endpointSchema, namespace: kubernetesName, name: kubernetesName }))
       .min(1)

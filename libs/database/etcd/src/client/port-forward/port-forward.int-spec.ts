@@ -92,7 +92,7 @@ await describeWith(requireKubeApiserver(), 'port-forwarding through an API serve
     const writeAndWait = async (key: string): Promise<void> => {
       await writer.put(key, 'value');
       for (;;)
-        if ((await watch.next()).value!.events.some(({ keyValue }) => Buffer.from(keyValue).includes(key)))
+        if ([...(await watch.next()).value!.rows].some(({ value }) => Buffer.from(value).includes(key)))
           return;
     };
     await writeAndWait('first');
