@@ -117,10 +117,10 @@ LABEL org.opencontainers.image.title="etcd-kloset" \
       org.opencontainers.image.licenses="Apache-2.0" \
       org.opencontainers.image.version="0.6.0"
 # Package managers are removed, because a running container never needs them. The folders belong to the runtime user, so that
-# new volumes mounted on them do too.
+# new volumes mounted on them do too. Without /etc/ssl/certs, Node prints an error when it loads the system's CAs.
 RUN rm -rf /usr/local/lib/node_modules /usr/local/bin/npm /usr/local/bin/npx /usr/local/bin/corepack \
       /usr/local/bin/yarn /usr/local/bin/yarnpkg /opt/yarn-* \
- && install -d /etc/etcd-kloset/secrets/clusters \
+ && install -d /etc/etcd-kloset/secrets/clusters /etc/ssl/certs \
  && install -d -o 65532 -g 65532 -m 0700 /var/spool/etcd-kloset /var/cache/etcd-kloset /var/lib/etcd-kloset \
       /etc/etcd-kloset/keys /etc/etcd-kloset/keeper /etc/etcd-kloset/access /etc/etcd-kloset/owner /etc/etcd-kloset/signing /etc/etcd-kloset/stores \
  && ln -s /opt/etcd-kloset/apps/cli/bin/etcd-kloset.js /usr/local/bin/etcd-kloset

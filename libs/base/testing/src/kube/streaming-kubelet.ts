@@ -66,7 +66,9 @@ export class StreamingKubelet {
     const port = Number(new URL(url!, 'https://kubelet').searchParams.get('port'));
     const fault =
       this.fault ?? (port > 0 && headers['sec-websocket-protocol'] === PROTOCOL ? undefined : 400);
-    if (fault === 'hang') socket.resume();
+    if (headers.accept?.includes('*/*') === false)
+      socket.end('HTTP/1.1 406 Not Acceptable\r\ncontent-length: 0\r\n\r\n');
+    else if (fault === 'hang') socket.resume();
     else if (fault !== undefined) socket.end(`HTTP/1.1 ${fault} Refused\r\ncontent-length: 7\r\n\r\nRefused`);
     else {
       const accept = hash('sha1', headers['sec-websocket-key']! + WEBSOCKET_GUID, 'base64');

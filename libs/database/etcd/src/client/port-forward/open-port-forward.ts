@@ -89,6 +89,8 @@ export async function openPortForward(
     {
       path: `/api/v1/namespaces/${pod.namespace}/pods/${pod.name}/portforward?ports=${address.port}`,
       headers: {
+        // The kubelet answers 406 to a request that accepts only JSON.
+        accept: '*/*',
         connection: 'Upgrade',
         upgrade: 'websocket',
         'sec-websocket-version': '13',
