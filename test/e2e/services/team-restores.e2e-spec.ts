@@ -307,7 +307,8 @@ await describeWith(
         code: 1,
         stderr: expect.stringContaining('is not of the etcd in --endpoints') as string,
       });
-      const { stdout } = await expectSuccess([...command, '--yes', '--endpoints', hosts[0]!.endpoint]);
+      env['ETCDCTL_ENDPOINTS'] = hosts[0]!.endpoint;
+      const { stdout } = await expectSuccess([...command, '--yes']);
       expect(await readKeys('/gateway/')).toEqual(before);
       await awaitResolution('Mass deletion');
       expect((await expectSuccess([...findCommand(stdout, 'write-back')!, '--dry-run'])).stdout).toContain(
