@@ -22,7 +22,7 @@ async function detectAtRevision(
       checkpoints: new Map(),
       revision: newest.revision,
       snapshot,
-      newest,
+      pieces: [snapshot, newest],
     },
     {
       etcd: ETCD,

@@ -129,10 +129,9 @@ async function findLastRevisionMatchingStore(
 }
 
 async function hasRevisionFallen(historyEnd: HistoryEnd, observed: ObservedState): Promise<boolean> {
-  // Both pieces count. A snapshot that a rollback has undone can have a higher revision than the pieces that were observed after
-  // it, and a wrong clock can date the newest piece after this backup.
-  const { snapshot, newest, timeline } = historyEnd;
-  const piecesAhead = [newest, ...(snapshot.etcd.timeline === timeline ? [snapshot] : [])].filter(
+  // Every piece counts. One that a rollback has undone can have a higher revision than the pieces that were observed after it,
+  // and a wrong clock can date the newest piece after this backup.
+  const piecesAhead = historyEnd.pieces.filter(
     (each) => getLastRevision(each) > Math.max(1, observed.revision),
   );
   if (piecesAhead.length === 0) return false;

@@ -38,8 +38,8 @@ export interface HistoryEnd extends HistoryTail {
   readonly timeline: number;
   /** The highest timeline number that was found. */
   readonly highestTimeline: number;
-  /** The snapshot or segment that was observed last. */
-  readonly newest: HistoryPiece;
+  /** The timeline's last snapshot and newest segments. */
+  readonly pieces: readonly HistoryPiece[];
   /** The newest snapshot of a running cluster. It may be from another timeline. */
   readonly snapshot: SnapshotSummary;
 }
@@ -105,15 +105,13 @@ export async function readHistoryEnd(
   const snapshotAndSegments = [snapshot, ...earlierSegments].sort(compareByObservationTime);
   const newestSnapshotOrSegment = snapshotAndSegments.at(-1)!;
   const timelineNumber = getTimelineNumber(newestSnapshotOrSegment);
+  const pieces = snapshotAndSegments.filter((each) => getTimelineNumber(each) === timelineNumber);
   return {
-    ...buildHistoryTail(
-      newestSnapshotOrSegment,
-      snapshotAndSegments.filter((each) => getTimelineNumber(each) === timelineNumber),
-    ),
+    ...buildHistoryTail(newestSnapshotOrSegment, pieces),
     etcdCluster: etcdClusterId,
     timeline: timelineNumber,
     highestTimeline: Math.max(...snapshotAndSegments.map(getTimelineNumber)),
-    newest: newestSnapshotOrSegment,
+    pieces,
     snapshot,
   };
 }
