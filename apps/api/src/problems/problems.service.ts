@@ -201,12 +201,17 @@ export class ProblemsService extends BackgroundService {
     const storesAwaitingDefinitions = this.installationEvidence.listStoresAwaitingDefinitions();
     this.#lastInstallationEvidence = {
       stores: await Promise.all(
-        this.boot.stores.names.map(async (name) => ({
-          name,
-          error: await this.installationEvidence.findStoreError(name),
-          hasUnknownClusters: storesAwaitingDefinitions.includes(name),
-          undecided: PROBLEM_CODES,
-        })),
+        this.boot.stores.names.map(async (name) => {
+          const error = await this.installationEvidence.findStoreError(name);
+          const earlier = this.#lastInstallationEvidence?.stores.find((each) => each.name === name);
+          return {
+            name,
+            error,
+            errorSince: error && (earlier?.errorSince ?? new Date().toISOString()),
+            hasUnknownClusters: storesAwaitingDefinitions.includes(name),
+            undecided: PROBLEM_CODES,
+          };
+        }),
       ),
       services: { configurationError: this.boot.live.rejection, undecided: PROBLEM_CODES },
     };

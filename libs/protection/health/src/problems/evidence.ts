@@ -234,6 +234,8 @@ export interface StoreEvidence extends PartialEvidence {
   readonly name: string;
   /** Why the store cannot be read, or rejects backups. */
   readonly error?: Failure | undefined;
+  /** When `error` began, if the previous list cannot show it. */
+  readonly errorSince?: string | undefined;
   /** The clusters in the store are not known, because it has not been read. */
   readonly hasUnknownClusters?: boolean | undefined;
   /** The store was expected to have backups, but has no cluster. */

@@ -11,6 +11,7 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
   if (error !== undefined)
     yield {
       code: 'store.unavailable',
+      since: store.errorSince,
       reason: findFailureReason(error),
       cause: `The store ${name} is unavailable: ${asSentence(error.message)}`,
       remedy: error.advice ?? 'Make the store reachable. Until then nothing can be backed up or restored.',
