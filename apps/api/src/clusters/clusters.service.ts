@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { emitEvent, keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { ClusterSchedule, emitEvent, keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import {
   BOOT,
   type Boot,
@@ -318,6 +318,9 @@ export class ClustersService {
   ): Promise<void> {
     try {
       await emitEvent(this.redis, type, { cluster: name, clusterLabels: labels, store, requestedBy });
+      // The prune job records the cluster's policy, which `status` reads. It would otherwise wait for up to a day.
+      const { ring } = await this.boot.stores.open(store, 'read');
+      await new ClusterSchedule(this.redis, store, 'prune').setDelay(ring.getClusterId(name), 0);
     } catch (error) {
       this.boot.log.warn('A cluster was changed, but the event could not be emitted.', {
         cluster: name,

@@ -1,4 +1,5 @@
 import { readStoreStatus, recordBackupFailure } from '@etcd-kloset/health';
+import { ClusterSchedule } from '@etcd-kloset/jobs/internal';
 import { recordConfiguredPolicy } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { HOUR_MS } from '@etcd-kloset/timing';
@@ -62,7 +63,14 @@ await describeWith(requireRedis(), 'a suspended cluster', (program) => {
     );
     expect(await readStoredHealth()).toBe('unhealthy');
 
+    const prunes = new ClusterSchedule(api.boot.redis, 'main', 'prune');
+    const folder = (await api.boot.stores.open('main', 'read')).ring.getClusterId('night');
+    await prunes.setClusters(new Set([folder]));
+    await prunes.setDelay(folder, 20 * HOUR_MS);
     await call(api, 'patchCluster', 200, { params, body: { suspended: true } });
+    const dueFolders: string[] = [];
+    await prunes.queueDue(8, (due) => Promise.resolve(dueFolders.push(due) > 0));
+    expect(dueFolders).toEqual([folder]);
     await until(listOpenCodes, (codes) => codes.length === 0);
     const suspended = await readStatus();
     expect([suspended.health.status, suspended.objective, suspended.nextRun]).toEqual([
