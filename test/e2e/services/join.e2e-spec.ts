@@ -1,5 +1,8 @@
 /* Runs `etcd-kloset join` on the hosts of real etcd clusters, against the real services. Each test continues the one before. */
+import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { bodyOf, type KlosetClient } from '@etcd-kloset/client';
 import { keys } from '@etcd-kloset/jobs/internal';
@@ -285,6 +288,20 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
     await expectRefusal(join(stranger, 'outside', narrowKey.token), 'matches no pattern of allowedEndpoints');
     await expectRefusal(join(stranger, 'outside', system.apiKey), 'no known join key');
     await expect(readCluster('outside')).rejects.toMatchObject({ code: 'cluster.unknown' });
+  });
+
+  it.each(['{}', 'null', '<html>Sign in</html>'])('fails if another server answers with %s', async (body) => {
+    const server = createServer((_, response) =>
+      response.writeHead(200, { 'content-type': 'application/json' }).end(body),
+    ).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    await expectRefusal(
+      runCommand(['join', '--api', url, '--host-root', stranger.root, '--cluster', 'lost'], {
+        ETCD_KLOSET_API_KEY: fleetKey.token,
+      }).finally(() => server.close()),
+      'is not from the API',
+    );
   });
 
   it('opens no other route and no session to a join key', async () => {

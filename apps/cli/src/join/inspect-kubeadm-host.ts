@@ -46,7 +46,9 @@ export async function inspectKubeadmHost(
   const { member } = await detectEtcdMember(files, { kind: 'kubeadm' });
   const [endpoint] = member?.clientUrls ?? [];
   if (member?.tls === undefined || endpoint === undefined)
-    throw unsupportedHostError('has no etcd that kubeadm runs as a static pod');
+    throw unsupportedHostError(
+      `has no etcd that kubeadm runs as a static pod, according to the files below ${root}`,
+    );
   const admin = await readKubeconfig(files, ADMIN_KUBECONFIG);
   if (admin === undefined) throw unsupportedHostError(`has no client certificate in ${ADMIN_KUBECONFIG}`);
   const cluster = givenName ?? admin.clusterName;

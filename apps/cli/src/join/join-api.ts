@@ -22,23 +22,43 @@ export function connectJoinApi(url: string, key: string, cluster: string, signal
     fetch: (request) => directFetch(request, AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])),
   });
   const params = { path: { cluster } };
-  const readAnswer = <Body>(call: Promise<Answered<Body>>): Promise<NonNullable<Body>> =>
-    bodyOf(call).catch((error: unknown) => {
+  /** @param flag a field of every answer. Without it, another server has answered, which must not count as a round. */
+  const readAnswer = async <Body>(
+    call: Promise<Answered<Body>>,
+    flag: keyof NonNullable<Body>,
+  ): Promise<NonNullable<Body>> => {
+    const answer: NonNullable<Body> | undefined = await bodyOf(call).catch((error: unknown) => {
       signal.throwIfAborted();
       throw toJoinError(url, error);
     });
-  return {
-    check: (body) => readAnswer(client.POST('/v1/join/clusters/{cluster}/checks', { params, body })),
-    update: (body) => readAnswer(client.PUT('/v1/join/clusters/{cluster}', { params, body })),
+    if (typeof answer?.[flag] !== 'boolean') throw otherServerError(url);
+    return answer;
   };
+  return {
+    check: (body) =>
+      readAnswer(client.POST('/v1/join/clusters/{cluster}/checks', { params, body }), 'needsUpdate'),
+    update: (body) => readAnswer(client.PUT('/v1/join/clusters/{cluster}', { params, body }), 'isNew'),
+  };
+}
+
+function otherServerError(url: string): CliError {
+  return new CliError(
+    'join.api-unreachable',
+    `The answer from ${url} is not from the API's routes for joining.`,
+    {
+      advice: 'Check `api.publicUrl` or --api, and that no sign-in page is in front of that address.',
+    },
+  );
 }
 
 const ADVICE_BY_CODE: Readonly<Record<string, string>> = {
   'cluster.invalid':
-    "Ask an administrator of the services to compare the join key's settings with this cluster's addresses.",
+    "Ask an administrator of the services to compare the join key's settings with this cluster's addresses: those of its API server with `portForward`, and otherwise those of its etcd members.",
 };
 
 function toJoinError(url: string, error: unknown): CliError {
+  if (error instanceof SyntaxError || (error instanceof ApiProblem && error.code === 'http.no-such-route'))
+    return otherServerError(url);
   if (!(error instanceof ApiProblem) || error.code === undefined) {
     const reason = error instanceof TypeError && error.cause !== undefined ? error.cause : error;
     return new CliError(
