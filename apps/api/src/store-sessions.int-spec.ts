@@ -274,4 +274,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'a store s
     renameSync(store.url, `${store.url}.away`);
     expect(await until(open, (opened) => opened?.store === 'copy')).toMatchObject({ isReplica: true });
   });
+
+  it('refers a team to the platform team if the store fails', async () => {
+    const { body } = await call(api, 'queryStoredObjects', 503, inSession({ operation: 'list', prefix: '' }));
+    expect(body).toMatchObject({ code: 'storage.missing', advice: 'The platform team has to fix this.' });
+  });
 });

@@ -41,7 +41,8 @@ export async function requireReliableBackup(stores: Boot['stores'], job: JobView
     );
 }
 
-const NEW_KEY_ADVICE = 'To take another backup, send the request with a new Idempotency-Key.';
+const NEW_KEY_ADVICE =
+  'To take another backup, repeat the command, or send the request with a new Idempotency-Key.';
 
 async function findSummary(
   stores: Boot['stores'],

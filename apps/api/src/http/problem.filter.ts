@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { STATUS_CODES } from 'node:http';
 import { isKlosetError, KlosetError } from '@etcd-kloset/errors';
+import { PLATFORM_TEAM_REMEDY } from '@etcd-kloset/health';
 import { toRedisError, toServiceAdvice } from '@etcd-kloset/jobs/internal';
 import { type Boot, PlatformError, WIDER_KEY_NEEDED, BOOT, type FileNames } from '@etcd-kloset/platform';
 import { type ArgumentsHost, Catch, type ExceptionFilter, NotFoundException, Inject } from '@nestjs/common';
@@ -52,7 +53,13 @@ export function sendProblem(
   // Headers that the route has already set take precedence.
   for (const [name, value] of Object.entries(headers))
     if (!response.hasHeader(name)) response.set(name, value);
-  const redactedProblem = secretPathRedactor.redactUnlessAdmin(principal, problem);
+  // A join key has no role.
+  const isTeam = principal !== undefined && (principal.clusters !== undefined || principal.role.length === 0);
+  const isStoreFailureForTeam = isTeam && problem.status >= 500 && problem.code.startsWith('storage.');
+  const redactedProblem = secretPathRedactor.redactUnlessAdmin(
+    principal,
+    isStoreFailureForTeam ? { ...problem, advice: PLATFORM_TEAM_REMEDY } : problem,
+  );
   // A browser that navigated here gets an HTML page.
   const prefersHtml = request.accepts(['json', 'html']) === 'html';
   if (prefersHtml) response.set('Content-Security-Policy', PAGE_POLICY);

@@ -115,7 +115,7 @@ const OTHER_SERVER_ADVICE = 'Check the address in --api, and that no sign-in pag
 
 const ADVICE_BY_CODE: Readonly<Record<string, string>> = {
   'cluster.unknown':
-    'Check --cluster. Names are case-sensitive, and an API key sees only the clusters of its team.',
+    'Check --cluster. Names are case-sensitive, and an API key sees only the clusters of its team. A retired cluster can be restored, but not backed up.',
   'http.no-such-route': 'Check the address in --api. If it is right, the services must be upgraded.',
 };
 

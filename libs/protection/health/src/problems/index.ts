@@ -45,5 +45,5 @@ export {
   type SharedCause,
 } from './problem.ts';
 export { groupClustersByScope } from './shared-causes.ts';
-export { concernsPlatformTeam, toTeamProblems, toTeamTexts } from './team-problems.ts';
+export { concernsPlatformTeam, PLATFORM_TEAM_REMEDY, toTeamProblems, toTeamTexts } from './team-problems.ts';
 export { isUndoneByWriteBack } from './undone-deletion.ts';

@@ -2,6 +2,8 @@
 import { type ProblemCode, PROBLEM_KINDS } from './problem-kinds.ts';
 import { type Problem } from './problem.ts';
 
+export const PLATFORM_TEAM_REMEDY = 'The platform team has to fix this.';
+
 /** Apart from outages, these kinds need access to a store or to the services' configuration. */
 const PLATFORM_KINDS: ReadonlySet<string> = new Set<ProblemCode>([
   'store.tampered',
@@ -35,7 +37,7 @@ export function toTeamTexts({
   return {
     // This cause names the clusters of all teams.
     cause: code === 'key.expiring' ? 'A key from before the last rotation is still in use.' : cause,
-    remedy: 'The platform team has to fix this.',
+    remedy: PLATFORM_TEAM_REMEDY,
   };
 }
 
