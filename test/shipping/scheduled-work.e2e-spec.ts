@@ -141,7 +141,8 @@ await describeWith(tools, 'services that see only the files of their own contain
           );
           expect(problems).toEqual([]);
           const { prune, check, followed, drills: done } = await lastRuns(redis, 'main');
-          const isDrilled = (await drills.getCompletedCount()) === 2;
+          const isDrilled =
+            (await drills.getCompleted()).filter(({ id }) => !id!.startsWith('due-')).length === 2;
           if (prune && check && followed.has('prod') && isDrilled) {
             expect([...done.values()]).toMatchObject([{ cluster: 'prod', passed: true }]);
             expect(prune.stopped).toEqual([]);
@@ -149,9 +150,9 @@ await describeWith(tools, 'services that see only the files of their own contain
           }
           await sleep(100);
         }
-        // A cluster without a snapshot is not drilled again and again.
+        // Each cluster has one job that checks whether it is due, and one drill, even if it has no snapshot.
         const events = await redis.client.xrange(drills.toKey('events'), '-', '+');
-        expect(events.filter(([, fields]) => fields[1] === 'added')).toHaveLength(2);
+        expect(events.filter(([, fields]) => fields[1] === 'added')).toHaveLength(4);
       } finally {
         await drills.close();
         await redis.close();
