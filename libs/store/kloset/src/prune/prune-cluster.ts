@@ -82,8 +82,7 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
   for (const warning of decision.warnings ?? []) run.warnings.add(warning);
   let evidenceError = await tryPreserveEvidence(run, listing, history, startedAt);
   await deleteForgottenRecords(run, listing, history, decision);
-  if (run.options.hasChangeLog)
-    await run.runStepCatchingStoreFull(() => runChangeLogPrune(run, listing, decision, startedAt));
+  await run.runStepCatchingStoreFull(() => runChangeLogPrune(run, listing, decision, startedAt));
   await requireNeededObjectsPresent(run, listing, history);
   if (!run.isStoreFull)
     await run.runStepCatchingStoreFull(() => deleteDueAndScheduleUnneeded(run, listing, startedAt));
