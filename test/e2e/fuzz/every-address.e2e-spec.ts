@@ -49,6 +49,7 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
     const operation = document.paths[path]?.[method === 'head' ? 'get' : method];
     if (operation === undefined) return undefined;
     if (operation.security?.length === 0) return 'public';
+    if (operation.description?.includes('Needs a join key') === true) return 'join';
     return /Needs the role `(\w+)`/.exec(operation.description ?? '')?.[1] ?? 'viewer';
   };
 
@@ -139,7 +140,7 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
       let refused = 0;
       await each(METHODS, async (path, method) => {
         const role = requiredRole(path, method);
-        if (role === undefined || role === 'public') return;
+        if (role === undefined || role === 'public' || role === 'join') return;
         if (hasRole({ name: who, role: who, clusters: undefined }, role as Role)) return;
         const { status, body } = await ask(method, path, who);
         const where = `${method} ${path}`;
@@ -183,7 +184,8 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
       const { status } = await ask(method, path, 'red');
       const where = `${method} ${path}`;
       // 400 is possible because the request has no body, and the body is validated first.
-      expect([where, [400, 403, 404].includes(status)]).toEqual([where, true]);
+      const refusals = requiredRole(path, method) === 'join' ? [401] : [400, 403, 404];
+      expect([where, refusals.includes(status)]).toEqual([where, true]);
       asked++;
     });
     expect(asked).toBeGreaterThan(15);

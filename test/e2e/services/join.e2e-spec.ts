@@ -44,6 +44,7 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
     expect(await join(host, cluster)).toMatchObject({
       code: 0,
       stdout: expect.stringContaining(sentence) as string,
+      stderr: '',
     });
   const expectRefusal = async (round: Promise<CommandResult>, reason: string): Promise<string> => {
     const { code, stderr } = await round;
@@ -239,6 +240,8 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
     await changeMember('promote', member.name);
     await expectRound(newHost, 'was updated');
     await changeMember('remove', oldMember!.name);
+    // If that member was the leader, a round fails until the others have elected one.
+    await pollUntil(() => etcd.etcdctl(['get', 'order'], { member: 1 }).catch(() => undefined));
     await expectRound(hosts[1]!, 'was updated');
     await expectRound(newHost, 'is up to date');
     expect(await readCluster()).toMatchObject({

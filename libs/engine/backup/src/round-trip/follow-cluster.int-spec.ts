@@ -20,7 +20,8 @@ import { backupCluster } from '../backup.ts';
 
 /** In ms. */
 const EVERY = 200;
-const LIMIT = 20_000;
+/** A watch pauses for up to 16 seconds between two attempts. */
+const LIMIT = 40_000;
 
 interface Follower {
   readonly said: string[];
