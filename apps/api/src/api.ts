@@ -28,7 +28,7 @@ import { sendProblem } from './http/problem.filter.ts';
 import { createConsoleRouter } from './pages/console.ts';
 import { createSwaggerRouter } from './pages/swagger-ui.ts';
 import { createBullBoardRouter } from './pages/bull-board.ts';
-import { startRedisOutageMonitor } from './problems/problem-monitor.ts';
+import { startRedisOutageMonitor } from './notifier/problem-monitor.ts';
 import { Queues } from './queues/queues.ts';
 import { RedisMonitor } from './redis/redis-monitor.ts';
 

@@ -1,7 +1,7 @@
 import { emitEvent, keys } from '@etcd-kloset/jobs/internal';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { Queue } from 'bullmq';
-import { ProblemMonitor } from './problems/problem-monitor.ts';
+import { ProblemMonitor } from './notifier/problem-monitor.ts';
 import { call, until, untilScanned } from './spec-support/call.ts';
 import { putRecords } from './spec-support/put-records.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';

@@ -268,7 +268,7 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
       // The job of a compromised cluster need not ask first.
       const credentials = { ca: 'PEM', cert: 'PEM', key: 'PEM' };
       const members = [{ name: 'a', endpoint: otherEtcd.endpoints[0]! }];
-      const { error } = await clientOf({ ...system, apiKey: fleetKey.token }).PUT(
+      const { error } = await clientOf({ apiUrl: system.apiUrl, apiKey: fleetKey.token }).PUT(
         '/v1/join/clusters/{cluster}',
         {
           params: { path: { cluster: name } },

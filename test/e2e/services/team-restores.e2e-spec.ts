@@ -132,6 +132,12 @@ await describeWith(
       ]);
       return result;
     }
+    async function awaitChangeLog(revision: bigint): Promise<void> {
+      await pollUntil(async () => {
+        const ranges = await runJson<{ to: number }[]>(['restore-points', '--cluster', 'prod'], env);
+        return ranges.some(({ to }) => to >= revision);
+      }, WAIT);
+    }
     const readKeys = async (prefix: string, host = hosts[0]!): Promise<string[]> => {
       const rangeEnd = `${prefix.slice(0, -1)}0`;
       const { kvs } = await host.withClient((client) => client.range(prefix, { rangeEnd }));
@@ -353,8 +359,10 @@ await describeWith(
         await pollUntil(async () =>
           (await readKeys('/registry/namespaces/')).every((each) => !each.includes('/shop=')),
         );
+        await awaitChangeLog(await hosts[0]!.put('/marker', 'after the deletion'));
         await expectSuccess([
-          ...(await awaitAlert('Mass deletion', 'revert')),
+          // The alert has this count if the follower stores the namespace's deletion before that of its objects.
+          ...(await awaitAlert('Mass deletion', 'revert')).map((word) => word.replace(/#\d+$/, '#0')),
           '--yes',
           '--kubeconfig',
           kube.kubeconfig,
@@ -369,10 +377,7 @@ await describeWith(
     it('recovers its lost quorum over SSH', async () => {
       const revision = await hosts[0]!.put('/gateway/last', 'after the last snapshot');
       const before = await Promise.all([readKeys('/gateway/'), readKeys('/registry/configmaps/')]);
-      await pollUntil(async () => {
-        const ranges = await runJson<{ to: number }[]>(['restore-points', '--cluster', 'prod'], env);
-        return ranges.some(({ to }) => to >= revision);
-      }, WAIT);
+      await awaitChangeLog(revision);
       for (const host of hosts.slice(1)) {
         await host.stopUnit();
         rmSync(path.join(host.root, 'var/lib/etcd/member'), { recursive: true });

@@ -19,7 +19,7 @@ import { listNextRuns } from '../schedules/due-times.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster, findNewestClusterSnapshots } from '../store-index/store-state.ts';
-import { findPublicAccess } from '../problems/command-access.ts';
+import { findPublicAccess } from '../notifier/command-access.ts';
 import { describeDefinition } from './definition-view.ts';
 import { summarizeRecentHours } from './hourly-backup-summary.ts';
 import { ProblemsService } from '../problems/problems.service.ts';

@@ -1,7 +1,7 @@
 import { MINUTE_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
-import { ProblemMonitor } from '../problems/problem-monitor.ts';
+import { ProblemMonitor } from '../notifier/problem-monitor.ts';
 import { ClustersService } from './clusters.service.ts';
 import { createPolicyRecorder } from './record-policies.ts';
 

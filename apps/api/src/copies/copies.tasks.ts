@@ -1,7 +1,7 @@
 import { startBackgroundLoop } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { BackgroundService, type BackgroundTask } from '../background-service.base.ts';
-import { ProblemMonitor } from '../problems/problem-monitor.ts';
+import { ProblemMonitor } from '../notifier/problem-monitor.ts';
 import { ReadingsService } from '../store-index/readings.service.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';

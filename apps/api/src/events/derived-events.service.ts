@@ -24,7 +24,7 @@ import { mapWithYields } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { CopiesService } from '../copies/copies.service.ts';
 import { createIsReplicaCheck } from '../copies/copy-state.ts';
-import { findPublicAccess } from '../problems/command-access.ts';
+import { findPublicAccess } from '../notifier/command-access.ts';
 import { Queues } from '../queues/queues.ts';
 import { ReadingsService } from '../store-index/readings.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';

@@ -18,7 +18,7 @@ import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/incidents.ts';
 import { tooManyReadsError } from '../http/concurrency-limits.ts';
 import { SnapshotReaderService } from '../inspection/snapshot-reader.service.ts';
-import { prepareCommandAccess } from '../problems/command-access.ts';
+import { prepareCommandAccess } from '../notifier/command-access.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';

@@ -15,7 +15,7 @@ import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { tooManyReadsError } from '../http/concurrency-limits.ts';
-import { findServingApi } from '../problems/command-access.ts';
+import { findServingApi } from '../notifier/command-access.ts';
 import { describeStoreForCaller } from '../recovery/recovery.service.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { requireThawed } from '../snapshots/snapshot-finder.service.ts';

@@ -7,7 +7,7 @@ import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
 import { startClusterEventLoop } from '../event-hub/start-cluster-event-loop.ts';
-import { ProblemMonitor } from '../problems/problem-monitor.ts';
+import { ProblemMonitor } from '../notifier/problem-monitor.ts';
 import { IF_OUTDATED, ReadingsService } from '../store-index/readings.service.ts';
 import { waitForAllWithTimeout } from '../store-index/wait-for-all.ts';
 import { updateReadings } from './update-readings.ts';

@@ -33,9 +33,9 @@ import { ReadingsService } from '../store-index/readings.service.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { DeliveryLog } from './delivery-log.ts';
+import { DeliveryLog } from '../notifier/delivery-log.ts';
 import { findOutdatedKeys } from './outdated-keys.ts';
-import { readReportsAndDropExpired } from './reported-problems.ts';
+import { readReportsAndDropExpired } from '../notifier/reported-problems.ts';
 
 const MAINTENANCE_LATE_MS = 3 * 24 * 60 * MINUTE_MS;
 const MAINTENANCE_WAIT_MS = 10 * MINUTE_MS;

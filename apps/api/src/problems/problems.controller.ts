@@ -28,10 +28,10 @@ import {
 import { compareByKey, type Page, paginate } from '../http/pagination.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
-import { prepareCommandAccess } from './command-access.ts';
+import { prepareCommandAccess } from '../notifier/command-access.ts';
 import { ConfirmationsService } from './confirmations.service.ts';
 import { ProblemsService } from './problems.service.ts';
-import { saveReport } from './reported-problems.ts';
+import { saveReport } from '../notifier/reported-problems.ts';
 
 @Controller()
 export class ProblemsController {

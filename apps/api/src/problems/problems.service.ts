@@ -22,12 +22,12 @@ import { recordClusterFirstSeenTimes } from './cluster-records.ts';
 import { listClustersWithChangedProblems, ReadingChecks } from './confirm-changes.ts';
 import { EtcdProbesService } from './etcd-probes.service.ts';
 import { InstallationEvidenceService } from './installation-evidence.service.ts';
-import { computeOutageGraceMs, type RedisEvidence } from './notifier-election.ts';
+import { computeOutageGraceMs, type RedisEvidence } from '../notifier/notifier-election.ts';
 import { DerivedEventsService } from '../events/derived-events.service.ts';
 import { EventHubService } from '../event-hub/event-hub.service.ts';
 import { CACHE_MS } from '../store-index/run-history.service.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
-import { computeRoundIntervalMs, ProblemMonitor } from './problem-monitor.ts';
+import { computeRoundIntervalMs, ProblemMonitor } from '../notifier/problem-monitor.ts';
 
 export interface Assessment {
   readonly problemList: ProblemList;

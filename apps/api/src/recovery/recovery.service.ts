@@ -21,7 +21,7 @@ import {
   type RecoveryStoreView,
   recoverySchema,
 } from '../contract/routes/recovery.ts';
-import { findServingApi } from '../problems/command-access.ts';
+import { findServingApi } from '../notifier/command-access.ts';
 import { downloadFileName } from '../snapshots/download.service.ts';
 import { rejectRevisionWithTime, RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';

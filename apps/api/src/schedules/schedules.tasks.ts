@@ -7,7 +7,7 @@ import { BackgroundService, type BackgroundTask } from '../background-service.ba
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { EventHubService } from '../event-hub/event-hub.service.ts';
 import { startClusterEventLoop } from '../event-hub/start-cluster-event-loop.ts';
-import { ProblemMonitor } from '../problems/problem-monitor.ts';
+import { ProblemMonitor } from '../notifier/problem-monitor.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type SchedulerContext, removeLegacySchedulers, startDueBackups } from './start-due-backups.ts';

@@ -4,8 +4,8 @@ import { connectRedis, emitEvent, keys, type RedisHandle, RoutePositions } from 
 import { type ConfigurationInput } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
-import { ProblemMonitor } from '../problems/problem-monitor.ts';
-import { readReportsAndDropExpired } from '../problems/reported-problems.ts';
+import { ProblemMonitor } from '../notifier/problem-monitor.ts';
+import { readReportsAndDropExpired } from '../notifier/reported-problems.ts';
 import { startTestApi, type TestApi } from '../spec-support/test-api.ts';
 import { makeTestStore, type TestStore } from '../spec-support/test-store.ts';
 import { listRoutes } from './webhook-routes.ts';

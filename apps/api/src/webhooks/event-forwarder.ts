@@ -26,7 +26,7 @@ import {
 } from '@etcd-kloset/platform';
 import { unlessAborted, withTimeoutOr } from '@etcd-kloset/timing';
 import { type ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
-import { reportLostEvents, saveFailureEventAsProblem } from '../problems/reported-problems.ts';
+import { reportLostEvents, saveFailureEventAsProblem } from '../notifier/reported-problems.ts';
 import { type WebhookQueues } from '../queues/webhook-queues.ts';
 import { configureQueueRateLimit } from './queue-upkeep.ts';
 import { applyClusterSelector, listRoutes, refreshLabels, wantsEvent } from './webhook-routes.ts';

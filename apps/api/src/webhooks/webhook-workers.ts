@@ -26,7 +26,7 @@ import { HOUR_MS, MINUTE_MS, unlessAborted } from '@etcd-kloset/timing';
 import { DelayedError, type Job, type Worker } from 'bullmq';
 import { startWorker } from '../queues/queues.ts';
 import { type WebhookQueues } from '../queues/webhook-queues.ts';
-import { DeliveryLog } from '../problems/delivery-log.ts';
+import { DeliveryLog } from '../notifier/delivery-log.ts';
 
 /** Queues are polled, because other replicas add events and failed deliveries become due again. */
 const POLL_INTERVAL_MS = 1000;

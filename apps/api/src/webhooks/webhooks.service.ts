@@ -29,10 +29,10 @@ import {
   paginate,
 } from '../http/pagination.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
-import { ProblemMonitor } from '../problems/problem-monitor.ts';
+import { ProblemMonitor } from '../notifier/problem-monitor.ts';
 import { Queues } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
-import { DeliveryLog } from '../problems/delivery-log.ts';
+import { DeliveryLog } from '../notifier/delivery-log.ts';
 import { requeueDeadLetter } from './queue-upkeep.ts';
 
 /** Lists and tests webhooks, and manages their dead letters. */

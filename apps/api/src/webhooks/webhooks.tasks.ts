@@ -6,7 +6,7 @@ import { ClusterAccessService } from '../cluster-access/cluster-access.service.t
 import { FILE_NAMES } from '../http/secret-paths-token.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
-import { DeliveryLog } from '../problems/delivery-log.ts';
+import { DeliveryLog } from '../notifier/delivery-log.ts';
 import { startEventForwarder } from './event-forwarder.ts';
 import { startWebhookQueueCleanup } from './queue-upkeep.ts';
 import { startWebhookWorkers } from './webhook-workers.ts';

@@ -364,7 +364,7 @@ async function planAndWrite(
       isDryRun || !isComplete
         ? []
         : isWholeAlert
-          ? invocation.arguments
+          ? [...new Set([...invocation.arguments, period.deletions.id ?? []].flat())]
           : await findAlerts(incidentChanges, prefixes);
     if (ids.length > 0) {
       await confirmIncidents(cluster, ids);

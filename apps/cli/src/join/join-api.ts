@@ -27,10 +27,10 @@ export function connectJoinApi(url: string, key: string, cluster: string, signal
     call: Promise<Answered<Body>>,
     flag: keyof NonNullable<Body>,
   ): Promise<NonNullable<Body>> => {
-    const answer: NonNullable<Body> | undefined = await bodyOf(call).catch((error: unknown) => {
+    const answer = (await bodyOf(call).catch((error: unknown) => {
       signal.throwIfAborted();
       throw toJoinError(url, error);
-    });
+    })) as NonNullable<Body> | null;
     if (typeof answer?.[flag] !== 'boolean') throw otherServerError(url);
     return answer;
   };

@@ -316,7 +316,13 @@ describe('clusters that share an etcd', () => {
     ['another etcd', () => fail('other', 20)],
     ['another error', () => fail('c2', 20, 'etcd.auth')],
     ['another error of a cluster that had no message', () => fail('c1', 20, 'etcd.auth')],
-    ['a failure after one of the clusters was backed up', () => (backUp('c3', 15), fail('c2', 20))],
+    [
+      'a failure after one of the clusters was backed up',
+      () => {
+        backUp('c3', 15);
+        fail('c2', 20);
+      },
+    ],
     ['a failure that begins more than an hour later', () => fail('c2', 3700)],
   ])('hide no unrelated failure: %s', async (_, cause) => {
     fail('c0', 0);

@@ -32,7 +32,6 @@ export {
 } from './rows/rows-by-key.ts';
 export {
   ACCESS_ENTRY,
-  type AccessRecord,
   readUidsDeletedByReverts,
   recordAccess,
   recordKeyChange,
@@ -530,6 +529,7 @@ export {
   DEFAULT_MAX_KEEP_FOR_MS,
   DEFAULT_KEEP_FOR_MS,
 } from './policy/protection-policy.ts';
+export { buildMassDeletionId } from './change-log/mass-deletion-id.ts';
 export {
   DEFAULT_MASS_DELETION_THRESHOLDS,
   findMassDeletions,
@@ -610,7 +610,8 @@ export {
 } from './markers/snapshot-decisions.ts';
 export { type PruneOptions, type PruneReport, type PruneRound, pruneStore } from './prune/prune.ts';
 export { type FolderState, readFolderState } from './prune/unchanged-folder.ts';
-export { withMemoryCache } from './cache/memory-cache.ts';
+export { type AccessRecord } from './format/access-record.ts';
+export { withMemoryCache } from './store/memory-cache.ts';
 export { type DecidePrune } from './prune/prune-decision.ts';
 export { type DecideLocks } from './locks/plan-cluster-locks.ts';
 export { readSnapshotHistory, type SnapshotHistory } from './snapshots/snapshot-history.ts';

@@ -136,6 +136,11 @@ describe("an alert's incident", () => {
     expect(['shop', 'ci-7'].map(deletions!.includesNamespace)).toEqual([true, false]);
   });
 
+  it('has the id of all stored deletions, also if its alert has counted fewer', async () => {
+    const { deletions } = await resolve([segment(10, [1, 2], { activity })]);
+    expect(deletions!.id).toBe('deletion/2027-01-01T12:00/10/0#30');
+  });
+
   it('lasts five minutes if the policy or the revision does not explain it', async () => {
     const segments = [segment(10, [1, 2], { activity }), segment(12, [299.999, 300])];
     expect((await resolve(segments, undefined, 31)).to).toBe(13);

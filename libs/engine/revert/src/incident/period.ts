@@ -2,6 +2,7 @@
 import { createWriteTimeLookup, type RestorePointCatalog, type RestorePoints } from '@etcd-kloset/catalog';
 import { formatTime } from '@etcd-kloset/errors';
 import {
+  buildMassDeletionId,
   type Cluster,
   findMassDeletions,
   isIgnoredNamespace,
@@ -31,6 +32,8 @@ export interface Period {
   /** Set for an alert, whose incident has only the deletions of the period. Cluster-wide objects always belong to it. */
   readonly deletions?:
     | {
+        /** The id of the deletion as far as it is stored, which can be more than its alert has counted. It is absent if plain keys were deleted too. */
+        readonly id?: string | undefined;
         readonly includesNamespace: (name: string) => boolean;
         readonly uidsDeletedByReverts: ReadonlySet<string>;
         /** The number of deletions that raises an alert. */
@@ -126,6 +129,7 @@ export async function resolveDeletionIncident(
     );
   const includesNamespace = (name: string): boolean => !isIgnoredNamespace(name, policy.ignoreNamespaces);
   const uidsDeletedByReverts = await readUidsDeletedByReverts(cluster, period.start);
+  const storedId = deletion && deletion.prefixes === undefined ? buildMassDeletionId(deletion) : undefined;
   const causes = {
     minKeys: policy.minKeys,
     hasLostAllNodes: deletion?.emptiedKinds?.includes('nodes'),
@@ -137,7 +141,11 @@ export async function resolveDeletionIncident(
           `by the stored policy, the change log has no mass deletion ${id}. Check the id, because the plan covers the five minutes from its time`,
         ]
       : [];
-  return { ...period, warnings, deletions: { includesNamespace, uidsDeletedByReverts, ...causes } };
+  return {
+    ...period,
+    warnings,
+    deletions: { id: storedId, includesNamespace, uidsDeletedByReverts, ...causes },
+  };
 }
 
 function openTimeline(catalog: RestorePointCatalog) {

@@ -133,7 +133,7 @@ const THROUGH_API: CommandAccess = { ...FROM_STORE, api: API };
 
 const find = (code: string): Problem => PROBLEMS.find((problem) => problem.code === code)!;
 const formatText = (problem: Problem, access: CommandAccess): string =>
-  [problem.cause, ...Object.values(formatAdvice(problem, access))].join('\n');
+  [problem.cause, ...Object.values<string | undefined>({ ...formatAdvice(problem, access) })].join('\n');
 /** The commands that act on a cluster. `keys` creates the keys of the services. */
 const listCommands = (text: string): string[] => text.match(/(?<!\/)etcd-kloset (?!keys )[^`\n]+/g) ?? [];
 
@@ -155,9 +155,8 @@ describe('the advice of a fleet', () => {
             : 'forPlatform',
         );
         expect(forTeam.filter((command) => /--store|--key-file/.test(command))).toEqual([]);
-        expect(
-          forPlatform.filter((command) => !/ --store \/store .*--key-file identity\.txt$/.test(command)),
-        ).toEqual([]);
+        for (const command of forPlatform)
+          expect(command).toMatch(/ --store \/store .*--key-file identity\.txt$/);
         expect([text, /platform team runs/.test(text)]).toEqual([text, forPlatform.length > 0]);
         expect([text, text.includes('setup') && problem.clusters.join() !== 'hosts']).toEqual([text, false]);
       }

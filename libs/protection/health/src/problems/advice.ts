@@ -45,10 +45,10 @@ export function formatRecoveryInstructions({
 }
 
 /** The options with which a command reads a cluster's backups. The key comes last, because the reader may replace it. */
-export function buildAccessOptions<Options extends object>(
+export function buildAccessOptions(
   { store = 'STORE', isFleet, api }: CommandAccess,
   cluster: string,
-  options?: Options,
+  options?: object,
 ): Pick<CommandOptions['revert'], 'api' | 'store' | 'cluster' | 'keyFile'> {
   if (api !== undefined) return { api, cluster, ...options };
   return { store, cluster, ...options, keyFile: isFleet === true ? OWNER_KEY_FILE : undefined };

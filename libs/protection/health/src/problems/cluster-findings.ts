@@ -1,6 +1,11 @@
 /* The rules that detect the problems of one cluster. The rules for its snapshots are in backup-findings.ts. */
 import { formatTime } from '@etcd-kloset/errors';
-import { DEFAULT_MASS_DELETION_THRESHOLDS, OTHER_KEYS, SKEW_MS } from '@etcd-kloset/kloset';
+import {
+  buildMassDeletionId,
+  DEFAULT_MASS_DELETION_THRESHOLDS,
+  OTHER_KEYS,
+  SKEW_MS,
+} from '@etcd-kloset/kloset';
 import { DAY_MS, formatDuration, HOUR_MS } from '@etcd-kloset/timing';
 import { findBackupProblems } from './backup-findings.ts';
 import { findCertificateProblems } from './certificate-findings.ts';
@@ -129,20 +134,8 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
     },
     restorePoint: { revision: revisionBefore },
     action: 'acknowledge',
-    acknowledgement: buildMassDeletionAckToken(deletion),
+    acknowledgement: buildMassDeletionId(deletion),
   };
-}
-
-/** Further deletions in the following minutes extend a mass deletion, so its token includes the numbers of namespaces and keys. */
-function buildMassDeletionAckToken({
-  since,
-  revisionBefore,
-  deleted,
-  deletedAgain = 0,
-  deletedNamespaces = [],
-  isMostKeys = false,
-}: MassDeletionEvidence): string {
-  return `deletion/${since.slice(0, 16)}/${revisionBefore}/${deletedNamespaces.length}#${deleted + deletedAgain}${isMostKeys ? '#most' : ''}`;
 }
 
 /**

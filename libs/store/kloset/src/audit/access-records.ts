@@ -1,8 +1,9 @@
 /* Records who used a cluster's backups, or changed its definition or keys. */
 import { describeError } from '@etcd-kloset/errors';
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import * as z from 'zod';
+import type * as z from 'zod';
 import { type Cluster } from '../cluster/cluster-folder.ts';
+import { type AccessRecord, accessSchema } from '../format/access-record.ts';
 import {
   JOURNAL_TOLERANCE_MS,
   type JournalEntryType,
@@ -14,27 +15,10 @@ import { selectClusters } from '../snapshots/snapshots.ts';
 import { type Store } from '../store/store.ts';
 import { appendWithDeadline } from './append-with-deadline.ts';
 
-const accessSchema = z.object({
-  action: z.string(),
-  /** The command or request, for people. A writer key can read it, so it never contains etcd keys or values. */
-  detail: z.string(),
-  snapshot: z.string().optional(),
-  revision: z.number().optional(),
-  /** The UIDs of the Kubernetes objects that a revert has deleted. */
-  deletedUids: z.array(z.string()).optional(),
-  /** The id that the entries of one command share, if it used the API. The first of them opened the session. */
-  session: z.string().optional(),
-});
-
 export const ACCESS_ENTRY: JournalEntryType<z.infer<typeof accessSchema>> = {
   name: 'access',
   schema: accessSchema,
 };
-
-export interface AccessRecord extends z.infer<typeof accessSchema> {
-  /** Readers also accept other actions, which a later release may add. */
-  action: 'download' | 'read' | 'restore' | 'recover' | 'delete' | 'ticket' | 'task' | 'cluster' | 'keys';
-}
 
 interface AccessRecorder {
   /** Default: the user and host of this process. */

@@ -1,7 +1,7 @@
 import { type Storage } from '@etcd-kloset/storage';
 import { HOUR_MS } from '@etcd-kloset/timing';
 import { type ObjectCache } from '../cache/disk-cache.ts';
-import type { AccessRecord } from '../audit/access-records.ts';
+import type { AccessRecord } from '../format/access-record.ts';
 import type { ReadMemo } from './read-memo.ts';
 
 /** A handle for an opened store. It holds no keys. */

@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-import { type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -24,19 +23,23 @@ function frame(firstByte: number, payload: Uint8Array | readonly number[]): Buff
 const message = (channel: number, data: Uint8Array | readonly number[]): Buffer =>
   frame(0x82, Buffer.concat([Buffer.of(channel), Buffer.from(data)]));
 
+class FakeSocket extends Duplex {
+  setTimeout = (): this => this;
+  setNoDelay = (): this => this;
+  unref = (): this => this;
+}
+
 function open(): { stream: ChannelStream; socket: Duplex; sent: Buffer[] } {
   const sent: Buffer[] = [];
-  const socket = new Duplex({
+  const socket = new FakeSocket({
     read: () => undefined,
     write(bytes: Buffer, _encoding, done) {
       sent.push(bytes);
       done();
     },
   });
-  const returnSocket = (): Duplex => socket;
-  Object.assign(socket, { setTimeout: returnSocket, setNoDelay: returnSocket, unref: returnSocket });
   return {
-    stream: new ChannelStream(socket as Socket, (text) => new Error(`runtime: ${text}`)),
+    stream: new ChannelStream(socket, (text) => new Error(`runtime: ${text}`)),
     socket,
     sent,
   };

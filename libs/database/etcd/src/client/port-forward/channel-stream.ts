@@ -5,8 +5,13 @@
  * text of the container runtime. The runtime begins each channel with the port number in two bytes.
  */
 import { randomBytes } from 'node:crypto';
-import { type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
+
+interface UpgradedSocket extends Duplex {
+  setTimeout(ms: number): this;
+  setNoDelay(isOn: boolean): unknown;
+  unref(): unknown;
+}
 
 export const CHANNEL_PROTOCOL = 'v4.channel.k8s.io';
 
@@ -31,7 +36,7 @@ const CLOSE_MS = 1000;
 /** Payloads are passed on as they arrive, and a slow reader pauses the socket, so no message is held in memory. */
 export class ChannelStream extends Duplex {
   bytesRead = 0;
-  readonly #socket: Socket;
+  readonly #socket: UpgradedSocket;
   readonly #createRuntimeError: (text: string) => Error;
   readonly #keepAliveTimer: NodeJS.Timeout;
   readonly #portBytesLeftByChannel = [PORT_BYTES, PORT_BYTES];
@@ -47,7 +52,7 @@ export class ChannelStream extends Duplex {
    * @param socket a connection that has been upgraded to {@link CHANNEL_PROTOCOL}
    * @param createRuntimeError creates the stream's error if the runtime cannot connect to the port
    */
-  constructor(socket: Socket, createRuntimeError: (text: string) => Error) {
+  constructor(socket: UpgradedSocket, createRuntimeError: (text: string) => Error) {
     super({ allowHalfOpen: false });
     this.#socket = socket;
     this.#createRuntimeError = createRuntimeError;

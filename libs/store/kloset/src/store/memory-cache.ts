@@ -1,5 +1,5 @@
-import { type Store } from '../store/store.ts';
-import { isCacheable, type ObjectCache } from './disk-cache.ts';
+import { isCacheable, type ObjectCache } from '../cache/disk-cache.ts';
+import { type Store } from './store.ts';
 
 const MAX_BYTES = 32 * 1024 * 1024;
 
