@@ -160,10 +160,11 @@ await describeWith(requireRedis(), 'every API route', (redisServer) => {
         const operation = document.paths[path]?.[method];
         if (operation === undefined) return;
         const role = requiredRole(path, method);
-        // A ticket's download is refused without a ticket, whatever the API key.
+        // These routes need a ticket or a browser's session, whatever the API key.
         const may =
-          (role === 'public' && path !== '/v1/ticket/download') ||
-          (who !== 'nobody' && hasRole({ name: who, role: who, clusters: undefined }, role as Role));
+          !['/v1/ticket/download', '/v1/clusters/{cluster}/temporary-keys'].includes(path) &&
+          (role === 'public' ||
+            (who !== 'nobody' && hasRole({ name: who, role: who, clusters: undefined }, role as Role)));
         const { status } = await ask(method, path, who);
         const where = `${method} ${path}`;
         expect([where, ![401, 403].includes(status)]).toEqual([where, may]);
