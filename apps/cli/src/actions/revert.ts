@@ -364,7 +364,7 @@ async function planAndWrite(
       isDryRun || !isComplete
         ? []
         : isWholeAlert
-          ? [...new Set([...invocation.arguments, period.deletions.id ?? []].flat())]
+          ? [period.deletions.id ?? invocation.arguments[0]!]
           : await findAlerts(incidentChanges, prefixes);
     if (ids.length > 0) {
       await confirmIncidents(cluster, ids);
