@@ -396,9 +396,11 @@ await describeWith(
       const { items } = await bodyOf(
         clientOf(system).GET('/v1/audit', { params: { query: { cluster: 'prod' } } }),
       );
+      // Each command has one entry: the refused --from-member of an earlier test, the diagnosis, and the recovery.
       expect(
         items[0]!.access.filter(({ action, detail }) => [action, detail].includes('recover')),
       ).toMatchObject([
+        { actor: 'payments', action: 'read' },
         { actor: 'payments', action: 'read' },
         { actor: 'payments', action: 'recover' },
       ]);
