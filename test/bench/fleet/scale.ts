@@ -37,6 +37,8 @@ const NAMES = numberedNames('cluster', CLUSTERS);
 const SCRAPE_MS = 30_000;
 /** A phase fails if it makes no progress for this long. */
 const STALL_MS = 4 * MINUTE_MS;
+/** A new or changed definition causes a prune and a record of its policy within this time, which are no recurring cost. */
+const SETTLE_MS = 2 * MINUTE_MS;
 
 const PHASES = { register, backup, maintenance, restart, idle, hourly, replication, follow };
 
@@ -254,6 +256,7 @@ async function idle(): Promise<void> {
     const params = { path: { store: 'main' } };
     return Number((await bodyOf(standbyClient.GET('/v1/stores/{store}', { params }))).sizes !== undefined);
   });
+  await sleep(SETTLE_MS);
   await waitUntilQuiet();
   let [notifier, standby] = [0, 0];
   const total = await measureCost(installation, async () => {
@@ -299,18 +302,17 @@ async function replication(): Promise<void> {
   await mapConcurrently(names, 4, (name) => putCluster(name, { store: 'sampled' }));
   await backUp(names);
   await waitForCopies();
+  await sleep(SETTLE_MS);
   figures.replicatedBackup = await measureLaterBackups(names, waitForCopies);
   printCost('a later backup of a cluster, with its replication', figures.replicatedBackup);
 }
 
 async function measureLaterBackups(names: readonly string[], finish: () => Promise<void>): Promise<Cost> {
   await changeEtcd();
-  const total = await measureCost(installation, async () => {
-    await backUp(names);
-    await finish();
-    // The notifier reads the new snapshots in its next round.
-    await sleep(12_000);
-  });
+  // A whole minute has the same rounds as the idle one, and includes the notifier's reading of the new snapshots.
+  const total = await measureCost(installation, () =>
+    Promise.all([backUp(names).then(finish), sleep(MINUTE_MS)]),
+  );
   return divideCost(total, names.length, figures.idle);
 }
 
@@ -329,6 +331,7 @@ async function follow(): Promise<void> {
         (await client.hkeys(keys.kept(prefix, 'main'))).filter((field) => field.startsWith('followed '))
           .length,
     );
+    await sleep(SETTLE_MS);
     figures.follow = divideCost(
       await measureCost(installation, () => sleep(MINUTE_MS)),
       SAMPLE,
