@@ -1,5 +1,5 @@
 import { setImmediate as yieldToOtherRequests } from 'node:timers/promises';
-import { type ClusterObjects, deriveChunkSectionKeys } from '@etcd-kloset/kloset';
+import { type ClusterObjects, deriveChunkSectionKeys, releaseBuffer } from '@etcd-kloset/kloset';
 import { type ByteRange, isStorageError, StorageError } from '@etcd-kloset/storage';
 import { Injectable } from '@nestjs/common';
 import { type Response } from 'express';
@@ -17,6 +17,13 @@ const MAX_QUERIES = 32;
 
 type ObjectRead = InputOf<typeof routes.readStoredObject>['body'];
 
+interface OpenedObject {
+  readonly length: number;
+  readonly pieces: AsyncIterable<Uint8Array>;
+  /** The only piece, if one read has returned everything. */
+  readonly whole: Buffer | undefined;
+}
+
 /** Answers the requests of a store session. One caller gets half of each pool. */
 @Injectable()
 export class StoredObjectsService {
@@ -27,7 +34,9 @@ export class StoredObjectsService {
   async send({ objects }: StoreSession, request: ObjectRead, response: Response): Promise<void> {
     const signal = createCloseSignal(response);
     await withSlot(this.#reads, signal, async () => {
-      const { length, pieces } = await openObject(objects, request, signal);
+      const { length, pieces, whole } = await openObject(objects, request, signal);
+      // The sent chunks of a large restore would otherwise pile up until a garbage collection.
+      if (whole?.buffer.byteLength === length) response.once('finish', () => releaseBuffer(whole));
       response.status(200).set({ 'Content-Type': 'application/octet-stream', 'Content-Length': length });
       await streamBodyAndEnd(response, pieces);
     });
@@ -84,7 +93,7 @@ async function openObject(
   objects: ClusterObjects,
   { name, version, range }: ObjectRead,
   signal: AbortSignal,
-): Promise<{ readonly length: number; readonly pieces: AsyncIterable<Uint8Array> }> {
+): Promise<OpenedObject> {
   const options = { signal, maxBytes: PIECE_BYTES };
   const notFoundError = (): StorageError =>
     new StorageError('storage.not-found', `The cluster has no object ${name}.`);
@@ -95,6 +104,7 @@ async function openObject(
         Promise.reject(notFoundError()));
   const whole = await read(range).catch((error: unknown) => {
     if (!isStorageError(error) || error.code !== 'storage.too-large') throw error;
+    return undefined;
   });
   const info = async (): Promise<{ readonly size: number } | undefined> =>
     version === undefined
@@ -112,5 +122,5 @@ async function openObject(
     for (let done = 0; done < length; done += PIECE_BYTES)
       yield whole ?? (await read({ offset: offset + done, length: Math.min(PIECE_BYTES, length - done) }));
   }
-  return { length, pieces: readPieces() };
+  return { length, pieces: readPieces(), whole };
 }
