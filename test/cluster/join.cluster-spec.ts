@@ -3,7 +3,10 @@
  * the one before. Between the join and the disaster, the test only reads from the services.
  */
 import { type components } from '@etcd-kloset/client';
+import { bracedPrefix } from '@etcd-kloset/jobs';
+import { keys } from '@etcd-kloset/jobs/internal';
 import { type ConfigurationInput } from '@etcd-kloset/platform';
+import { MINUTE_MS } from '@etcd-kloset/timing';
 import { parse } from 'yaml';
 import { text } from '../shipping/support/repository.ts';
 import { type Host } from './support/hosts.ts';
@@ -254,13 +257,16 @@ describe('two kubeadm clusters that join with one manifest', () => {
     expect(await readMarker(cluster())).toBe('the last write');
     await waitFor('the deletion of the node', () => cluster().kubectl('delete node --ignore-not-found cp2'));
 
-    // The services replace the lost cluster ten minutes after its last round, which can outlast one wait.
     await awaitStep('the job on cp3 has reached the services', async () =>
-      /another etcd|was updated/.test(
+      /has been silent for less than|was updated/.test(
         await cluster().kubectl(
           `-n kube-system logs $(kubectl get pods ${JOB} --field-selector spec.nodeName=cp3 -o name)`,
         ),
       ),
+    );
+    // The services replace the lost cluster ten minutes after its last round. The test skips that time.
+    await cluster().desk.sh(
+      `/share/app/redis/bin/redis-cli hincrby '${keys.schedule(bracedPrefix(), 'join-confirmed')}' prod -${10 * MINUTE_MS}`,
     );
     await awaitStep('the definition has cp3', async () => (await readCluster()).join?.member === 'cp3');
     await awaitStoredManifest(`kube-apiserver:${version}`, `--advertise-address=${cp(3).address}`);
