@@ -82,7 +82,11 @@ await describeWith(requireRedis(), 'a browser that is signed in with a key', (pr
 
   it('gets the sign-in methods while it is signed out', async () => {
     const { body } = await call(api, 'readSession', 200, { key: 'viewer' });
-    expect(body).toEqual({ key: { name: 'viewer', role: 'viewer', roles: ['viewer'] }, owner: ['main'], signsOrders: true });
+    expect(body).toEqual({
+      key: { name: 'viewer', role: 'viewer', roles: ['viewer'] },
+      owner: ['main'],
+      signsOrders: true,
+    });
     for (const cookie of ['', 'etcd-kloset-session=', 'etcd-kloset-session=x.y.z', 'other=1']) {
       expect(await (await ask('/v1/session', cookie)).json()).toEqual({ signIn: { key: true } });
       expect((await ask('/v1/clusters', cookie)).status).toBe(401);

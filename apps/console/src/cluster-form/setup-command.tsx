@@ -16,7 +16,8 @@ export function SetupCommand({ stores }: { readonly stores: readonly Store[] }) 
   const [store, setStore] = useState(() => chooseDefaultStore(stores));
   const { data, error, isPending, mutate, reset } = useClusterKey(store, cluster);
   const isTeam = useIsLimitedToClusters();
-  if (isTeam) return <Text size="sm">The hosts need a key for the store. Ask the platform team for one.</Text>;
+  if (isTeam)
+    return <Text size="sm">The hosts need a key for the store. Ask the platform team for one.</Text>;
   return (
     <Card withBorder>
       <Stack gap="sm">
