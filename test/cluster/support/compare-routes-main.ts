@@ -15,7 +15,7 @@ export interface ComparisonOrder {
   readonly apiServerPid: number;
 }
 
-export interface MeasuredBackup {
+interface MeasuredBackup {
   readonly ms: number;
   readonly proof: string;
   readonly streamBytes: number;

@@ -5,7 +5,7 @@ export {
   readBackupAnswer,
   storeBackupRequest,
 } from './backup-requests.ts';
-export { type Executor, readLastResult, readTaskSchedule, type TaskSchedule } from './due-tasks.ts';
+export { readLastResult, readTaskSchedule, type TaskSchedule } from './due-tasks.ts';
 export { findLastDueTime, listNextDueTimes } from './cron-times.ts';
 export { findDueCopyResult, type PendingCopy } from './due-copies.ts';
 export {

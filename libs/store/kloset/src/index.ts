@@ -61,7 +61,6 @@ export {
   epochAnnouncementName,
   EPOCHS_PREFIX,
   changeLogObjectName,
-  changeLogPrefix,
   getIdHourPrefix,
   isMergedObjectId,
   getSegmentId,
