@@ -22,7 +22,7 @@ export function connectJoinApi(url: string, key: string, cluster: string, signal
     fetch: (request) => directFetch(request, AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)])),
   });
   const params = { path: { cluster } };
-  /** @param flag a field of every answer. Without it, another server has answered, which must not count as a round. */
+  /** @param flag a boolean field that the API's answer always has. An answer without it is from another server, and is refused */
   const readAnswer = async <Body>(
     call: Promise<Answered<Body>>,
     flag: keyof NonNullable<Body>,

@@ -129,8 +129,8 @@ async function findLastRevisionMatchingStore(
 }
 
 async function hasRevisionFallen(historyEnd: HistoryEnd, observed: ObservedState): Promise<boolean> {
-  // Every piece counts. One that a rollback has undone can have a higher revision than the pieces that were observed after it,
-  // and a wrong clock can date the newest piece after this backup.
+  // Compare the snapshot and all segments, not only the newest one. One that a rollback has undone can have a higher revision
+  // than those that were observed after it, and a wrong clock can date the newest one after this backup.
   const piecesAhead = historyEnd.pieces.filter(
     (each) => getLastRevision(each) > Math.max(1, observed.revision),
   );

@@ -234,7 +234,7 @@ export interface StoreEvidence extends PartialEvidence {
   readonly name: string;
   /** Why the store cannot be read, or rejects backups. */
   readonly error?: Failure | undefined;
-  /** When `error` began, if the previous list cannot show it. */
+  /** When `error` began. A standby replica sets it, because the notifier's problem list lacks an outage that only that replica sees. */
   readonly errorSince?: string | undefined;
   /** The clusters in the store are not known, because it has not been read. */
   readonly hasUnknownClusters?: boolean | undefined;
