@@ -3,7 +3,7 @@ import {
   backsItselfUp,
   resolveAttachments,
   resolveConnection,
-  findScheduleMissesRpoWarning,
+  listScheduleWarnings,
   type RegisteredCluster,
 } from '@etcd-kloset/platform';
 
@@ -21,7 +21,7 @@ export async function findDefinitionWarnings(
       : [
           'Only the services use this RPO. To apply it to the hosts, `status` and the audit report, store it with `etcd-kloset policy set`.',
         ];
-  const warnings = [findScheduleMissesRpoWarning(cluster)];
+  const warnings = listScheduleWarnings(cluster);
   // A stored password is not checked again, because stored credentials were checked when they were saved.
   const passwordFileAuth = cluster.auth?.passwordFile === undefined ? undefined : cluster.auth;
   try {
@@ -31,5 +31,5 @@ export async function findDefinitionWarnings(
     if (!isKlosetError(error)) throw error;
     warnings.push(`${error.message} Backups will fail until that is fixed.`);
   }
-  return warnings.filter((warning) => warning !== undefined);
+  return warnings;
 }

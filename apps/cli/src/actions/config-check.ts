@@ -2,7 +2,7 @@ import path from 'node:path';
 import { probeForBackup, readAttachedFiles } from '@etcd-kloset/backup';
 import { type EtcdConnection } from '@etcd-kloset/etcd';
 import {
-  findScheduleMissesRpoWarning,
+  listScheduleWarnings,
   loadConfiguration,
   findLookAlikeNames,
   PlatformError,
@@ -48,10 +48,8 @@ export const configCheck: Action<typeof configCheckOptions> = async (invocation)
     report.warn(`the variable ${unknownEnvVariable} does not match any setting`);
   for (const [name] of findLookAlikeNames(Object.keys(config.clusters)))
     report.warn(`two clusters have names that look like ${name} but use different characters`);
-  for (const cluster of Object.values(config.clusters)) {
-    const warning = findScheduleMissesRpoWarning(cluster);
-    if (warning !== undefined) report.warn(`${cluster.name}: ${warning}`);
-  }
+  for (const cluster of Object.values(config.clusters))
+    for (const warning of listScheduleWarnings(cluster)) report.warn(`${cluster.name}: ${warning}`);
   const probeCluster = async (connection: EtcdConnection, attach: readonly string[]): Promise<void> => {
     await readAttachedFiles({ attach }, { warn: report.warn });
     const { obstacle } = await probeForBackup(() => Promise.resolve(connection), signal);

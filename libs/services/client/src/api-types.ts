@@ -2026,7 +2026,7 @@ export interface components {
       requireProof: boolean;
       /** @description The backup schedule. */
       schedule?: {
-        /** @description minute, hour, day of the month, month, day of the week */
+        /** @description minute, hour, day of the month, month, day of the week; or a macro such as `@daily` */
         cron: string;
         /** @description The maximum delay that is added to each scheduled backup to spread the load. Each cluster always gets the same delay. */
         jitterSeconds: number;
@@ -2259,7 +2259,7 @@ export interface components {
       schedule?: {
         /**
          * Format: cron
-         * @description minute, hour, day of the month, month, day of the week
+         * @description minute, hour, day of the month, month, day of the week; or a macro such as `@daily`
          * @example 17 * * * *
          */
         cron: string;
@@ -2678,7 +2678,7 @@ export interface components {
       schedule?: {
         /**
          * Format: cron
-         * @description minute, hour, day of the month, month, day of the week
+         * @description minute, hour, day of the month, month, day of the week; or a macro such as `@daily`
          * @example 17 * * * *
          */
         cron: string;
@@ -6886,7 +6886,7 @@ export interface components {
       schedule?: {
         /**
          * Format: cron
-         * @description minute, hour, day of the month, month, day of the week
+         * @description minute, hour, day of the month, month, day of the week; or a macro such as `@daily`
          * @example 17 * * * *
          */
         cron: string;

@@ -50,7 +50,11 @@ export { getInitialFieldsOfJoinKey } from './config/join-key.ts';
 export { listFields, unwrapField } from './config/schema-fields.ts';
 export { configurationJsonSchema } from './config/json-schema.ts';
 export { memoizeUntilInputChanges } from './config/live-configuration.ts';
-export { getEffectiveRpoSeconds, findScheduleMissesRpoWarning } from './config/schedule-warning.ts';
+export {
+  getEffectiveRpoSeconds,
+  findScheduleMissesRpoWarning,
+  listScheduleWarnings,
+} from './config/schedule-warning.ts';
 export { buildConfigurationFromObject, loadConfiguration } from './config/load-configuration.ts';
 export { combineGroupPermissions } from './auth/combine-group-permissions.ts';
 export { listRoles, type Principal, type Role, ROLES } from './config/principal.ts';

@@ -42,11 +42,26 @@ export const endpointPatternSchema = z
   .max(300)
   .refine(isValidEndpointPattern, ENDPOINT_PATTERN_RULE);
 
+/** The macros of Kubernetes' CronJobs. They are stored as five fields, which every release can read. */
+const CRON_BY_MACRO = new Map([
+  ['@hourly', '0 * * * *'],
+  ['@daily', '0 0 * * *'],
+  ['@midnight', '0 0 * * *'],
+  ['@weekly', '0 0 * * 0'],
+  ['@monthly', '0 0 1 * *'],
+  ['@yearly', '0 0 1 1 *'],
+  ['@annually', '0 0 1 1 *'],
+]);
+
 export const cronSchema = z
   .string()
   .max(100)
+  .overwrite((cron) => CRON_BY_MACRO.get(cron.trim()) ?? cron)
   .check(toZodCheck(findCronProblem))
-  .meta({ description: 'minute, hour, day of the month, month, day of the week', examples: ['17 * * * *'] });
+  .meta({
+    description: 'minute, hour, day of the month, month, day of the week; or a macro such as `@daily`',
+    examples: ['17 * * * *'],
+  });
 
 export const timeZoneSchema = z
   .string()

@@ -12,6 +12,27 @@ afterEach(() => folder.remove());
 const MiB = 2 ** 20;
 
 describe('a configuration', () => {
+  const STORES = 'stores: { main: { url: /srv/store } }';
+
+  it.each(['1.10', '007', '1e3', '0x1f', 'null'])('keeps the unquoted name %s as it is written', (name) => {
+    const { clusters } = folder.load(
+      `${STORES}\nclusters: { ${name}: { store: main, labels: { ${name}: x } } }`,
+    );
+    expect(Object.keys(clusters)).toEqual([name]);
+    expect(clusters[name]!.labels).toEqual({ [name]: 'x' });
+  });
+
+  it.each([
+    ['@hourly', '0 * * * *'],
+    ['@daily', '0 0 * * *'],
+    ['@weekly', '0 0 * * 0'],
+  ])('expands the schedule %s to five fields', (macro, cron) => {
+    const cluster = `{ store: main, endpoints: ['h:1'], schedule: { cron: '${macro}' } }`;
+    expect(folder.load(`${STORES}\nclusters: { a: ${cluster} }`).clusters['a']!.schedule).toMatchObject({
+      cron,
+    });
+  });
+
   it('without a file has a default for everything', () => {
     expect(buildConfigurationFromObject({})).toEqual({
       file: undefined,

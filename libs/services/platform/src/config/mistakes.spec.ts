@@ -300,7 +300,7 @@ frobnicate: 1
     ['schedule: { cron: "* * * * * *" }', 'schedule.cron is not a cron expression of five fields'],
     ['schedule: { cron: "0 0 31 2 *" }', 'schedule.cron is not a cron expression that ever fires'],
     ['schedule: { cron: "H 3 * * THU" }', 'schedule.cron has an H, which is not supported'],
-    ['schedule: { cron: "@daily" }', 'schedule.cron is not a cron expression of five fields'],
+    ['schedule: { cron: "@every 1h" }', 'schedule.cron is not a cron expression of five fields'],
     ['labels: { "a b": c }', 'labels has an invalid key.'],
     ['labels: { -a: c }', 'labels.-a is not a valid label key: up to 100 letters, digits, '],
     ['labels: { _x: c }', ' "/" and "-", with a letter or a digit at both ends.'],

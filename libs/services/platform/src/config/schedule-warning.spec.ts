@@ -1,6 +1,6 @@
 import { formatDuration } from '@etcd-kloset/timing';
 import { type ClusterDefinition } from './cluster-definition.ts';
-import { findScheduleMissesRpoWarning } from './schedule-warning.ts';
+import { findScheduleMissesRpoWarning, listScheduleWarnings } from './schedule-warning.ts';
 
 it.each([
   ['*/15 * * * 1-5', 48 * 60 + 15],
@@ -12,4 +12,14 @@ it.each([
     expect(findScheduleMissesRpoWarning({ schedule, objectiveSeconds: 60 }, new Date(now))).toContain(
       `up to ${formatDuration(minutes * 60_000)} between`,
     );
+});
+
+it.each([
+  ['* */5 * * *', [expect.stringContaining('give a minute: "0 */5 * * *"') as string]],
+  ['* 3 * * 0', [expect.stringContaining('60 backups') as string]],
+  ['* * * * *', []],
+  ['0 */5 * * *', []],
+])('the schedule %s gets a warning only if it selects hours but no minute', (cron, warnings) => {
+  const schedule = { cron, timeZone: 'UTC' } as ClusterDefinition['schedule'];
+  expect(listScheduleWarnings({ schedule })).toEqual(warnings);
 });

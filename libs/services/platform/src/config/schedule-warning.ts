@@ -9,6 +9,21 @@ import { type ClusterDefinition } from './cluster-definition.ts';
 const RUNS_CHECKED = 130;
 const MIN_PERIOD_CHECKED_MS = 8 * 24 * HOUR_MS;
 
+/** The likely mistakes in a cluster's schedule. */
+export function listScheduleWarnings(
+  cluster: Pick<ClusterDefinition, 'schedule' | 'objectiveSeconds'>,
+): string[] {
+  return [findEveryMinuteWarning(cluster), findScheduleMissesRpoWarning(cluster)].filter(
+    (warning) => warning !== undefined,
+  );
+}
+
+function findEveryMinuteWarning({ schedule }: Pick<ClusterDefinition, 'schedule'>): string | undefined {
+  const [minute, ...otherFields] = schedule?.cron.trim().split(/\s+/) ?? [];
+  if (minute !== '*' || otherFields.every((field) => field === '*')) return undefined;
+  return `The schedule takes 60 backups in each hour that it selects. For one backup, give a minute: "0 ${otherFields.join(' ')}".`;
+}
+
 /**
  * A warning if the schedule alone cannot meet the cluster's RPO. It is no error, because other programs may back the cluster
  * up too.

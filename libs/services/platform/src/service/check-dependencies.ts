@@ -21,7 +21,7 @@ import { requireSameKeysForReplication, requireUsableRedis } from './startup-req
 
 export { buildConfigurationFromObject, loadConfiguration } from '../config/load-configuration.ts';
 export { findLookAlikeNames } from '../config/cluster-definition.ts';
-export { findScheduleMissesRpoWarning } from '../config/schedule-warning.ts';
+export { listScheduleWarnings } from '../config/schedule-warning.ts';
 export { PlatformError } from '../errors.ts';
 export { requireChannelSettings, listChannelSettings } from '../notifications/channel-settings.ts';
 export { requireUsableConfigurationFile } from './startup-checks.ts';

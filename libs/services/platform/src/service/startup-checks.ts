@@ -1,7 +1,7 @@
 import { type Configuration } from '../config/configuration.ts';
 import { invalidConfigurationError, formatProblem } from '../errors.ts';
 import { findLookAlikeNames } from '../config/cluster-definition.ts';
-import { findScheduleMissesRpoWarning } from '../config/schedule-warning.ts';
+import { listScheduleWarnings } from '../config/schedule-warning.ts';
 import { type Boot, type ServiceName } from './boot.ts';
 import { usesDefinitions, runsApi } from './read-definition-keys.ts';
 import { listRoles } from '../config/principal.ts';
@@ -45,14 +45,9 @@ export function logConfigurationWarnings(config: Configuration, log: Boot['log']
     log.warn(`A retention policy is ignored, so everything is kept. ${formatProblem(problem)}`, {
       configuration: config.file,
     });
-  for (const cluster of Object.values(config.clusters)) {
-    const rpoWarning = findScheduleMissesRpoWarning(cluster);
-    if (rpoWarning !== undefined)
-      log.warn('A schedule cannot meet the RPO of its cluster.', {
-        cluster: cluster.name,
-        reason: rpoWarning,
-      });
-  }
+  for (const cluster of Object.values(config.clusters))
+    for (const reason of listScheduleWarnings(cluster))
+      log.warn('The schedule of a cluster is probably a mistake.', { cluster: cluster.name, reason });
 }
 
 /** Logs the startup line, and warnings about settings that are valid but probably unintended. */

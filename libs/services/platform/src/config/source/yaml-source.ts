@@ -58,6 +58,8 @@ export function parseYamlSource(text: string, lookUpVariable: Variables): Source
       if (node.type === 'PLAIN' && typeof node.value === 'string')
         node.value = node.value.replace(INVISIBLE_AT_ENDS, '');
       if (key === 'key') {
+        // A key is a name, so 1.10 and 007 must not become 1.1 and 7.
+        if (typeof node.value !== 'string' && typeof node.value !== 'symbol') node.value = node.source;
         // This key would change the object's prototype.
         if (node.value === '__proto__')
           syntaxProblems.push({
