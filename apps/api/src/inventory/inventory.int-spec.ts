@@ -1,7 +1,9 @@
+import { type CloudEvent } from '@etcd-kloset/jobs';
 import { DEFAULT_POLICY, putReport, recordPolicy } from '@etcd-kloset/kloset';
 import { SyntheticCluster } from '@etcd-kloset/kloset/testing';
 import { type ConfigurationInput } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
+import { saveFailureEventAsProblem } from '../notifier/reported-problems.ts';
 import { call, until } from '../spec-support/call.ts';
 import { putRecords } from '../spec-support/put-records.ts';
 import { type KeyName, startTestApi, type TestApi } from '../spec-support/test-api.ts';
@@ -85,9 +87,23 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
   });
 
   it('keep their backups and have no problems after they are retired', async () => {
+    const gap = { cluster: 'hourly', store: 'main', after: 1, reason: 'etcd compacted its history.' };
+    await saveFailureEventAsProblem(api.boot.redis, {
+      type: 'cluster.gap',
+      time: new Date(Date.now() - HOUR_MS / 2).toISOString(),
+      data: gap,
+    } as CloudEvent);
+    await until(
+      () => call(api, 'listOpenProblems', 200),
+      ({ body }) => JSON.stringify(body).includes('change-log.gap'),
+    );
     await call(api, 'deleteCluster', 204, { params: { cluster: 'hourly' } });
     await call(api, 'readCluster', 404, { params: { cluster: 'hourly' } });
-    expect((await call(api, 'listOpenProblems', 200)).body.items).toEqual([]);
+    const listCodes = async (): Promise<string[]> =>
+      (await call(api, 'listOpenProblems', 200)).body.items.map(({ code }) => code);
+    // A gap is a report of the services, which the next round drops.
+    expect(await listCodes()).not.toContain('backup.too-old');
+    expect(await until(listCodes, (codes) => codes.length === 0)).toEqual([]);
     await call(api, 'readSnapshot', 200, { params: { snapshot: 'latest' }, query: { cluster: 'hourly' } });
   });
 

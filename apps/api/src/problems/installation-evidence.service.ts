@@ -222,7 +222,12 @@ export class InstallationEvidenceService {
         failingChannels: webhookDeliveryStatuses.flatMap(({ name, error }) =>
           error === undefined ? [] : [{ name, error }],
         ),
-        reported: reportedProblems,
+        // A gap is listed for an hour after its event, but no longer matters once its cluster is retired.
+        reported: reportedProblems.filter(
+          ({ code, cluster }) =>
+            code !== 'change-log.gap' ||
+            !this.clusterAccess.listRetired().some(({ name }) => name === cluster),
+        ),
         undecided: [
           ...(hasReporter ? [] : REPORTED_CODES),
           ...(outdatedKeys.isComplete ? [] : (['key.expiring'] as const)),
