@@ -16,11 +16,8 @@ import {
   toEnvVariableName,
 } from '../options/option.ts';
 import { PROGRAM } from '../version.ts';
-import { type JsonOutput } from './json-outputs.ts';
-import { formatShape } from './json-shape.ts';
-import { extractSharedTypes, listNestedShapes } from './shared-types.ts';
+import { formatCodeBlock, formatHeadingLink } from './markdown.ts';
 
-type JsonOutputs = ReadonlyMap<string, readonly JsonOutput[]>;
 type NamedOption = readonly [key: string, option: Option<unknown>];
 
 const INTRODUCTION = `# Command-line reference
@@ -45,22 +42,20 @@ const JSON_RULES = `## JSON output
 
 With \`--json\`, a command prints one document on standard output, and nothing else there. Progress, warnings and errors always go to
 standard error. Later releases may add fields, but do not remove any. Sizes are in bytes, times are RFC 3339, and unknown values are null.
-In the types on this page, \`?\` marks a field that can be absent. A key or value that is not valid UTF-8 is in a field ending in \`Base64\`.
+A key or value that is not valid UTF-8 is in a field ending in \`Base64\`. The fields of each command are [listed as TypeScript types](../../apps/cli/json-output.md).
 
 A failed command prints no document. The last line of standard error is then \`{"error":{"code","message","advice"}}\`, with a stable
 \`code\` and an \`advice\` that may be null. A result that is not a success, such as a \`check\` that found damage, has both a document and a
 non-zero exit code. If \`status\` cannot read the store, it prints both the error and a document that lists it as a problem.`;
 
 /** Returns docs/reference/cli.md, before Prettier formats it. */
-export function renderCliReference(expandedOutputs: JsonOutputs): string {
+export function renderCliReference(): string {
   const sharedOptions = findSharedOptions();
   const listedCommands = new Set(Object.values(helpSections).flat());
   const commandsBySectionTitle = {
     ...helpSections,
     'Other commands': shownCommands.filter((each) => !listedCommands.has(each)),
   };
-  const outputs = structuredClone(expandedOutputs);
-  const sharedTypes = extractSharedTypes([...outputs.values()].flat().map(({ shape }) => shape));
   return [
     INTRODUCTION,
     ...Object.entries(commandsBySectionTitle).map(([title, commands]) =>
@@ -71,9 +66,7 @@ export function renderCliReference(expandedOutputs: JsonOutputs): string {
     ),
     ...Object.entries(commandsBySectionTitle).flatMap(([title, commands]) => [
       `## ${title}`,
-      ...commands.flatMap((command) =>
-        renderCommand(command, sharedOptions, outputs.get(command.name) ?? []),
-      ),
+      ...commands.flatMap((command) => renderCommand(command, sharedOptions)),
     ]),
     '## Shared options',
     ...SHARED_GROUPS.flatMap((group) => [
@@ -84,10 +77,6 @@ export function renderCliReference(expandedOutputs: JsonOutputs): string {
     '## Exit codes',
     formatMarkdownTable(['Code', 'Meaning'], EXIT_CODES),
     JSON_RULES,
-    ...Array.from(sharedTypes).flatMap(([name, shape]) => [
-      `### ${name}`,
-      formatCodeBlock('ts', `type ${name} = ${formatShape(shape)};`),
-    ]),
     ...renderFormerNames(),
   ].join('\n\n');
 }
@@ -108,11 +97,7 @@ function findSharedOptions(): ReadonlyMap<string, Option<unknown>> {
   );
 }
 
-function renderCommand(
-  command: CommandDefinition,
-  shared: ReadonlyMap<string, Option<unknown>>,
-  outputs: readonly JsonOutput[],
-): string[] {
+function renderCommand(command: CommandDefinition, shared: ReadonlyMap<string, Option<unknown>>): string[] {
   const visibleOptions = sortByGroup(command.options).filter(([, { hidden }]) => !hidden);
   const isShared = ([key, option]: NamedOption): boolean =>
     shared.has(key) && describeOption(shared.get(key)!) === describeOption(option);
@@ -144,7 +129,6 @@ function renderCommand(
     ...renderOwnOptions(ownOptions),
     ...(sharedGroupLinks.length === 0 ? [] : [`Shared options: ${sharedGroupLinks.join(', ')}.`]),
     formatCodeBlock('sh', formatExamples(command, '')),
-    ...('json' in command.options ? [renderJsonOutputTypes(command.name, outputs)] : []),
   ];
 }
 
@@ -156,25 +140,6 @@ function renderOwnOptions(options: readonly NamedOption[]): string[] {
   return Array.from(Map.groupBy(options, ([, { group }]) => formatOptionGroupHeading(group))).flatMap(
     ([heading, optionsOfGroup]) => [`${heading}:`, formatOptionTable(optionsOfGroup)],
   );
-}
-
-function renderJsonOutputTypes(command: string, outputs: readonly JsonOutput[]): string {
-  if (outputs.length === 0) throw new Error(`no --json output was found for ${command}`);
-  const typeDeclarations = outputs.map(
-    ({ when: conditionComment, shape }) =>
-      `${conditionComment === undefined ? '' : `// ${conditionComment}\n`}type Output = ${formatShape(shape)};`,
-  );
-  const typeLinks = outputs
-    .flatMap(({ shape }) => listNestedShapes(shape))
-    .flatMap(({ baseType }) => (baseType === undefined ? [] : [formatHeadingLink(baseType, baseType)]));
-  const distinctTypes = [...new Set(typeDeclarations)];
-  const detailsTitle = distinctTypes.length === 1 ? 'JSON output' : 'JSON output (one of these)';
-  return [
-    `<details><summary>${detailsTitle}</summary>`,
-    formatCodeBlock('ts', distinctTypes.join('\n\n')),
-    ...(typeLinks.length === 0 ? [] : [`See ${[...new Set(typeLinks)].join(', ')}.`]),
-    '</details>',
-  ].join('\n\n');
 }
 
 function formatOptionTable(options: readonly NamedOption[]): string {
@@ -231,14 +196,6 @@ function escapeMarkdown(text: string): string {
   return text.replace(/`[^`]*`|[\\*<[]/g, (match) => (match.startsWith('`') ? match : `\\${match}`));
 }
 
-function formatHeadingLink(text: string, heading: string): string {
-  return `[${text}](#${heading.toLowerCase().replaceAll(' ', '-')})`;
-}
-
 function formatInlineCode(text: string): string {
   return `\`${text}\``;
-}
-
-function formatCodeBlock(language: string, text: string): string {
-  return `\`\`\`${language}\n${text}\n\`\`\``;
 }

@@ -1,5 +1,5 @@
 /**
- * Writes docs/reference/cli.md, and the types of `suggestCommand`.
+ * Writes docs/reference/cli.md, apps/cli/json-output.md, and the types of `suggestCommand`.
  *
  *   npm run generate
  */
@@ -9,15 +9,19 @@ import { format, resolveConfig } from 'prettier';
 import { renderCliReference } from './cli-reference.ts';
 import { renderCommandTypes } from './command-types.ts';
 import { findJsonOutputs, type JsonOutput } from './json-outputs.ts';
+import { renderJsonReference } from './json-reference.ts';
 
 export const ROOT = path.resolve(import.meta.dirname, '../../../..');
 export const PAGE = path.join(ROOT, 'docs/reference/cli.md');
+export const JSON_PAGE = path.join(ROOT, 'apps/cli/json-output.md');
 export const COMMAND_TYPES = path.join(ROOT, 'libs/base/errors/src/commands/command-options.ts');
 
-export async function generateCliReferencePage(
-  outputs: ReadonlyMap<string, readonly JsonOutput[]>,
-): Promise<string> {
-  return format(renderCliReference(outputs), { ...(await resolveConfig(PAGE)), parser: 'markdown' });
+export async function generateCliReferencePage(): Promise<string> {
+  return format(renderCliReference(), { ...(await resolveConfig(PAGE)), parser: 'markdown' });
+}
+
+export async function generateJsonPage(outputs: ReadonlyMap<string, readonly JsonOutput[]>): Promise<string> {
+  return format(renderJsonReference(outputs), { ...(await resolveConfig(JSON_PAGE)), parser: 'markdown' });
 }
 
 export async function generateCommandTypes(): Promise<string> {
@@ -26,5 +30,6 @@ export async function generateCommandTypes(): Promise<string> {
 
 if (import.meta.main) {
   writeFileSync(COMMAND_TYPES, await generateCommandTypes());
-  writeFileSync(PAGE, await generateCliReferencePage(findJsonOutputs(ROOT)));
+  writeFileSync(PAGE, await generateCliReferencePage());
+  writeFileSync(JSON_PAGE, await generateJsonPage(findJsonOutputs(ROOT)));
 }

@@ -3,12 +3,24 @@ import { compareWithReleased } from '@etcd-kloset/testing';
 import { allCommands } from '../commands/all-commands.ts';
 import { findJsonOutputs } from './json-outputs.ts';
 import { listFieldPaths } from './json-shape.ts';
-import { COMMAND_TYPES, generateCommandTypes, generateCliReferencePage, PAGE, ROOT } from './publish.ts';
+import {
+  COMMAND_TYPES,
+  generateCommandTypes,
+  generateCliReferencePage,
+  generateJsonPage,
+  JSON_PAGE,
+  PAGE,
+  ROOT,
+} from './publish.ts';
 
 const outputs = findJsonOutputs(ROOT);
 
 it('docs/reference/cli.md is up to date (if not, run `npm run generate`)', async () => {
-  expect(readFileSync(PAGE, 'utf8')).toBe(await generateCliReferencePage(outputs));
+  expect(readFileSync(PAGE, 'utf8')).toBe(await generateCliReferencePage());
+});
+
+it('apps/cli/json-output.md is up to date (if not, run `npm run generate`)', async () => {
+  expect(readFileSync(JSON_PAGE, 'utf8')).toBe(await generateJsonPage(outputs));
 });
 
 it('the types of suggestCommand are up to date (if not, run `npm run generate`)', async () => {

@@ -39,7 +39,7 @@ const HOURS = Number(process.env['ETCD_KLOSET_YEAR_HOURS'] ?? 365 * 24);
 const BEGIN = Date.UTC(2025, 0, 1);
 const RULES = { hourly: 48, daily: 14, weekly: 8, monthly: 12 };
 
-/** The statistics of one day, for the figures in docs/reference/performance.md. */
+/** The statistics of one day, for the figures in test/bench/README.md. */
 export interface Day {
   readonly day: number;
   readonly snapshots: number;
