@@ -150,7 +150,7 @@ async function locateJobs(
   return jobs.filter((job) => job !== undefined);
 }
 
-/** There are few unfinished backups, so all of them are loaded. */
+/** Loads all unfinished backups, which can be several for each cluster, because their order spans queues and states. */
 async function* iterateUnfinishedJobs(
   queues: readonly BackupsQueue[],
   after: Position | undefined,
