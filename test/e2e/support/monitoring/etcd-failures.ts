@@ -281,7 +281,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
       await client.put('/tenant-a/namespaces/shop', `${namespace}\n\vTerminating`);
       await client.txn(keys.map((key) => ({ delete: `/tenant-a/${key}` })));
     },
-    says: /The namespace shop was deleted\. 2 objects were deleted after revision \d+ \(namespaces: 1, services: 1\).*etcd-kloset revert .*deletion\/.*etcd-kloset confirm .*recover latest/s,
+    says: /The namespace shop was deleted\. 2 objects were deleted after revision \d+ \(namespaces: 1, services: 1\).*etcd-kloset revert .*deletion\/.*\/confirmations with .*recover latest/s,
     remedy: (site) => site.call('POST', '/v1/clusters/prod/acknowledgements'),
   },
   {
