@@ -103,6 +103,7 @@ config:
     # `::` means all IPv4 and IPv6 addresses.
     listen: { host: '::', port: 8080 }
     trustedProxies: 1
+    # With `setup`, the chart also adds this entry to a list of your own, unless that list is empty or has a key named admin.
     keys:
       - { name: admin, role: admin, hash: '${ADMIN_KEY_HASH}' }
     # joinKeys lets kubeadm clusters register themselves: see docs/services/add-clusters.md.
@@ -147,7 +148,7 @@ remoteStores:
   # Credentials for S3, Azure and SFTP, mounted in /etc/etcd-kloset/stores. Not needed if the pods have a cloud identity.
   # With `setup`, the key `aws` is used as the AWS shared credentials file.
   existingSecret: etcd-kloset-remote-stores
-  # If this is not empty, the chart creates the Secret: --set-file remoteStores.data.aws=FILE
+  # If this is not empty, the chart creates the Secret: { aws: "[default]\naws_access_key_id = …" }
   data: {}
 webhookSecrets:
   # URLs, keys and passwords for config.webhooks, mounted in /etc/etcd-kloset/webhooks of the API.
@@ -394,7 +395,16 @@ service:
   port: 80
   annotations: {}
 
-# The API serves plain HTTP, so terminate TLS at the ingress.
+# Exposes the API through a Gateway, which terminates TLS. The route takes its host name and path from config.api.publicUrl.
+httpRoute:
+  enabled: false
+  annotations: {}
+  # [{ name: public, namespace: gateway, sectionName: https }]
+  parentRefs: []
+  # 0s turns off the gateway's timeout, which would end downloads and event streams. Set null if it rejects this field.
+  timeouts: { request: 0s }
+
+# The alternative to httpRoute. The API serves plain HTTP, so terminate TLS at the ingress.
 ingress:
   enabled: false
   className: ''
@@ -428,7 +438,7 @@ networkPolicy:
   # The peers that receive traces.
   collector:
     - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } }
-  # The peers that may call the API. Include your ingress controller.
+  # The peers that may call the API, such as your gateway's pods. Unless the list is empty, it always includes this entry.
   apiUsers:
     - namespaceSelector: { matchLabels: { etcd-kloset/uses-api: 'true' } }
   # Additional egress rules for all pods.

@@ -126,7 +126,7 @@ spec:
               kubernetes.io/metadata.name: monitoring
       ports: [{ protocol: TCP, port: 9464 }]
 ---
-# These peers may call the API. An ingress controller must be one of them.
+# These peers may call the API. A gateway or an ingress controller must be one of them.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

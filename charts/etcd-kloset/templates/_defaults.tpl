@@ -5,7 +5,7 @@ so every template includes this first. Including it again changes nothing.
 {{- define "etcd-kloset.applyDefaults" -}}
 {{- $values := .Values }}
 {{- /* `helm upgrade --reuse-values` omits sections that the installed chart version did not have. */}}
-{{- range list "setup" "allInOne" "kubeadm" "webhookSecrets" "proxy" "trustedCA" }}
+{{- range list "setup" "allInOne" "kubeadm" "webhookSecrets" "proxy" "trustedCA" "httpRoute" }}
 {{- if not (hasKey $values .) }}{{ $_ := set $values . dict }}{{ end }}
 {{- end }}
 {{- /* The defaults are under the former names, where `helm upgrade --reuse-values` finds them too. */}}
@@ -29,6 +29,11 @@ so every template includes this first. Including it again changes nothing.
 
 {{- $config := $values.config }}
 {{- if $hasSetup }}
+{{- /* Helm replaces lists, so a list with a team's key would otherwise remove the generated admin key. */}}
+{{- $adminKey := dict "name" "admin" "role" "admin" "hash" "${ADMIN_KEY_HASH}" }}
+{{- $lacksAdminKey := not (empty $config.api.keys) }}
+{{- range $config.api.keys }}{{ if or (eq .name $adminKey.name) (eq .hash $adminKey.hash) }}{{ $lacksAdminKey = false }}{{ end }}{{ end }}
+{{- if $lacksAdminKey }}{{ $_ := set $config.api "keys" (prepend $config.api.keys $adminKey) }}{{ end }}
 {{- include "etcd-kloset.setDefault" (list $config "definitions" dict) }}
 {{- include "etcd-kloset.setDefault" (list $config.definitions "signingKeyFile" "/etc/etcd-kloset/definitions/signing.key") }}
 {{- include "etcd-kloset.setDefault" (list $config.definitions "publicKeyFile" "/etc/etcd-kloset/definitions/signing.key.pub") }}
@@ -79,7 +84,7 @@ so every template includes this first. Including it again changes nothing.
 {{- regexReplaceAll "(?m)^\\x{FEFF}?\\s*(#.*$)?" .Values.setup.recipient "" }}
 {{- end }}
 
-{{/* Not empty if setup.recipient is set to an empty text, which `--set-file` does with an empty file. */}}
+{{/* Not empty if setup.recipient is set to an empty text, as happens if it is read from an empty or missing file. */}}
 {{- define "etcd-kloset.hasEmptyRecipient" -}}
 {{- if and (kindIs "string" .Values.setup.recipient) (not .Values.setup.recipient) }}true{{ end }}
 {{- end }}
@@ -91,6 +96,9 @@ so every template includes this first. Including it again changes nothing.
 {{- end }}
 {{- if has "ReadWriteOncePod" .Values.persistence.accessModes }}
 {{- fail "persistence.accessModes is ReadWriteOncePod, but the pods of all services mount the volume. Use ReadWriteOnce or ReadWriteMany." }}
+{{- end }}
+{{- if and .Values.httpRoute.enabled (not (and .Values.httpRoute.parentRefs .Values.config.api.publicUrl)) }}
+{{- fail "httpRoute needs httpRoute.parentRefs, which names your Gateway, and config.api.publicUrl, such as https://backups.example.net." }}
 {{- end }}
 {{- if .Values.config.controller }}
 {{- fail "config.controller has no effect. Move these settings to controller.config." }}
@@ -115,14 +123,14 @@ so every template includes this first. Including it again changes nothing.
 {{- end }}
 {{- /* Without `setup`, only a variable or a URL can make the services read this key. */}}
 {{- if and (include "etcd-kloset.hasEmptyRecipient" .) (dig "data" "aws" "" .Values.remoteStores) (not (contains "stores/aws" (toJson .Values))) }}
-{{- fail "setup.recipient is empty, so no store would be created. If --set-file reads it, check that the file is the .pub file of `etcd-kloset keys generate`." }}
+{{- fail "setup.recipient is empty, so no store would be created. Set it to the content of the .pub file of `etcd-kloset keys generate`." }}
 {{- end }}
 {{- with .Values.setup.recipient }}
 {{- if contains "AGE-SECRET-KEY-" (upper .) }}
 {{- fail "setup.recipient contains a private key, which must not enter the cluster. Use the .pub file of `etcd-kloset keys generate`." }}
 {{- end }}
 {{- if not (regexMatch "^\\s*(age1[0-9a-z]+\\s*)+$" (include "etcd-kloset.recipients" $)) }}
-{{- fail "setup.recipient must consist of age recipients (age1…), one per line. To read a file, use --set-file." }}
+{{- fail "setup.recipient must consist of age recipients (age1…), one per line. Give the content of the .pub file, not its name." }}
 {{- end }}
 {{- if not (hasKey $.Values.config.stores $.Values.setup.store) }}
 {{- fail (printf "setup.store is %q, but config.stores has no such store." $.Values.setup.store) }}

@@ -59,6 +59,9 @@ spec:
       annotations:
         # A configuration change restarts the pods.
         checksum/config: {{ $isController | ternary (include "etcd-kloset.controllerConfig" $root) (toYaml $all.config) | sha256sum }}
+        {{- with compact (list (and $needsStoreCredentials $all.remoteStores.data) (and $notifies $all.webhookSecrets.data)) }}
+        checksum/secrets: {{ toJson . | sha256sum }}
+        {{- end }}
         {{- with merge dict ($own.podAnnotations | default dict) $all.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

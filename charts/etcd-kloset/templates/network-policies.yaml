@@ -167,7 +167,9 @@ spec:
 {{- end }}
 {{- with .Values.networkPolicy.apiUsers }}
 ---
-# These peers may call the API. An ingress controller must be one of them.
+{{- /* Helm replaces lists, so a list with a gateway's pods would otherwise cut off the clients in the cluster. */}}
+{{- $labelledNamespaces := dict "namespaceSelector" (dict "matchLabels" (dict "etcd-kloset/uses-api" "true")) }}
+# These peers may call the API. A gateway or an ingress controller must be one of them.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -182,7 +184,7 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - from:
-        {{- toYaml . | nindent 8 }}
+        {{- prepend . $labelledNamespaces | uniq | toYaml | nindent 8 }}
       ports: [{ protocol: TCP, port: {{ $.Values.config.api.listen.port }} }]
 {{- end }}
 {{- end }}

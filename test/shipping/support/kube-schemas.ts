@@ -10,6 +10,7 @@ type ModelModule = Readonly<Record<string, new (object: unknown) => Validated>>;
 /** The npm packages with the models of API groups that are not part of Kubernetes itself. */
 const PACKAGES: Readonly<Record<string, string>> = {
   'monitoring.coreos.com': '@kubernetes-models/prometheus-operator',
+  'gateway.networking.k8s.io': '@kubernetes-models/gateway-api',
   'keda.sh': '@kubernetes-models/keda',
 };
 

@@ -1,0 +1,98 @@
+import { describeWith, helmTemplate, provideTool } from '@etcd-kloset/testing';
+import { parse } from 'yaml';
+import { parseObjects } from './support/chart.ts';
+import { type KubeObject } from './support/kube-object.ts';
+import { validateObjects } from './support/kube-schemas.ts';
+import { readPrintedValues } from './support/manual-values.ts';
+
+const VALUES = readPrintedValues();
+const ADMIN = { name: 'admin', role: 'admin', hash: '${ADMIN_KEY_HASH}' };
+const TEAM = { name: 'shop', role: 'viewer', hash: `sha256:${'b'.repeat(64)}` };
+
+async function render(changes: object = {}, api: object = {}): Promise<KubeObject[]> {
+  const config = { ...VALUES.config, api: { ...VALUES.config.api, ...api } };
+  return parseObjects(await helmTemplate({ ...VALUES, config, ...changes }));
+}
+
+async function renderRoute(changes: object, api: object = {}): Promise<KubeObject['spec']> {
+  const routes = (await render(changes, api)).filter(({ kind }) => kind === 'HTTPRoute');
+  expect(await validateObjects(routes)).toEqual([]);
+  return routes[0]!.spec;
+}
+
+await describeWith(provideTool('helm'), 'the API of the chart', () => {
+  it('has a route for its public address, without a timeout', async () => {
+    expect(await renderRoute({})).toEqual({
+      parentRefs: [{ name: 'public', namespace: 'gateway' }],
+      hostnames: ['backups.example.net'],
+      rules: [
+        {
+          matches: [{ path: { type: 'PathPrefix', value: '/' } }],
+          timeouts: { request: '0s' },
+          backendRefs: [{ name: 'unnamed-api', port: 80 }],
+        },
+      ],
+    });
+  });
+
+  it('is served below the path of its public address', async () => {
+    expect(await renderRoute({}, { publicUrl: 'https://Tools.example.net:8443/kloset/' })).toMatchObject({
+      hostnames: ['tools.example.net'],
+      rules: [
+        {
+          matches: [{ path: { value: '/kloset' } }],
+          filters: [{ urlRewrite: { path: { type: 'ReplacePrefixMatch', replacePrefixMatch: '/' } } }],
+        },
+      ],
+    });
+  });
+
+  it.each(['https://10.0.0.9', 'https://[fd00::9]:8443'])('has no host name for %s', async (publicUrl) => {
+    expect(await renderRoute({}, { publicUrl })).not.toHaveProperty('hostnames');
+  });
+
+  it('has a route without timeouts for a gateway that rejects them', async () => {
+    const httpRoute = { enabled: true, parentRefs: [{ name: 'public' }], timeouts: null };
+    expect(await renderRoute({ httpRoute })).not.toHaveProperty('rules.0.timeouts');
+  });
+
+  it.each([
+    [{ httpRoute: { enabled: true } }, {}],
+    [{}, { publicUrl: undefined }],
+  ])('refuses a route without a Gateway or an address: %j', async (changes, api) => {
+    await expect(render(changes, api)).rejects.toThrow('httpRoute needs');
+  });
+
+  it("admits the labelled namespaces beside the gateway's", async () => {
+    const policy = (await render()).find(({ metadata }) => metadata.name === 'unnamed-to-api')!;
+    expect(policy.spec).toMatchObject({
+      ingress: [
+        {
+          from: [
+            { namespaceSelector: { matchLabels: { 'etcd-kloset/uses-api': 'true' } } },
+            { namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 'gateway' } } },
+          ],
+        },
+      ],
+    });
+  });
+
+  it.each([
+    ["a team's key", [TEAM], [ADMIN, TEAM]],
+    ['a copy of its entry', [TEAM, ADMIN], [TEAM, ADMIN]],
+    ['its hash under another name', [{ ...ADMIN, name: 'root' }], [{ ...ADMIN, name: 'root' }]],
+    ['another key named admin', [{ ...TEAM, name: 'admin' }], [{ ...TEAM, name: 'admin' }]],
+    ['no key', [], []],
+  ])('accepts the generated admin key as documented if the values list %s', async (_, keys, expected) => {
+    const [file] = (await render({}, { keys })).flatMap(({ data }) => data?.['etcd-kloset.yaml'] ?? []);
+    expect(parse(file!)).toHaveProperty('api.keys', expected);
+  });
+
+  it.each(['remoteStores', 'webhookSecrets'])('restarts when %s.data changes', async (section) => {
+    const renderPod = async (secret: string): Promise<unknown> =>
+      (await render({ [section]: { data: { secret } } })).find(
+        ({ kind, metadata }) => kind === 'Deployment' && metadata.name === 'unnamed-api',
+      )!.spec;
+    expect(await renderPod('new')).not.toEqual(await renderPod('old'));
+  });
+});
