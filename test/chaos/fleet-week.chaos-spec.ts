@@ -81,7 +81,7 @@ interface Day {
 }
 
 const DAYS: readonly Day[] = [
-  // Version 0.5.0 reports a failure, and the next version its end.
+  // The previous release reports a failure, and this version its end.
   { work: () => disconnect('north'), messages: [FAILED] },
   {
     async work() {

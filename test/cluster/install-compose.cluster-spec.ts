@@ -4,7 +4,7 @@ import { provideTool, run } from '@etcd-kloset/testing';
 import { text } from '../shipping/support/repository.ts';
 import { buildEtcdImage, buildProductImage, buildRedisImage } from './support/images.ts';
 import { useCluster } from './support/test-cluster.ts';
-import { S3_CREDENTIALS } from './support/minio.ts';
+import { S3_CREDENTIALS, startMinio } from './support/minio.ts';
 import { waitFor } from './support/wait.ts';
 import {
   fillPlaceholders,
@@ -52,6 +52,7 @@ describe('the commands of the Compose installation page', () => {
 
   it('back up and restore the demo, which has data', async () => {
     await prepareWorkstation(cluster().hosts);
+    await startMinio(cluster().hosts, 'etcd-backups');
     await startDocker();
     const [start, restore] = readCommands(PAGE, 'Try the demo') as [string, string];
     await sh(start);

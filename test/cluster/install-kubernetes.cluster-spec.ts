@@ -1,4 +1,6 @@
-import { addValues, readFirstValues } from '../shipping/support/manual-values.ts';
+import { parse } from 'yaml';
+import { text } from '../shipping/support/repository.ts';
+import { APPLY_VALUES, editValues, WRITE_VALUES } from './support/chart-installation.ts';
 import { S3_CREDENTIALS } from './support/minio.ts';
 import { useCluster } from './support/test-cluster.ts';
 import { waitFor } from './support/wait.ts';
@@ -9,14 +11,9 @@ const CHART_PAGE = 'docs/services/chart.md';
 const CLUSTERS_PAGE = 'docs/reference/register-by-hand.md';
 const WATCH_PAGE = 'docs/services/watch.md';
 const WORKSTATION_PAGE = 'docs/services/workstation.md';
-const [generateKey, writeValues, install, readLog] = readCommands(PAGE, 'Install with Helm') as [
-  string,
-  string,
-  string,
-  string,
-];
+const [READ_LOG] = /kubectl [^`]* logs [^`]*/.exec(text(PAGE))!;
 const [test] = readCommands(PAGE, 'Test the installation') as [string];
-const [forwardPort, connect] = readCommands(PAGE, 'Connect to the API') as [string, string];
+const [connect] = readCommands(WATCH_PAGE, 'Connect to the API') as [string];
 const STORE = fillPlaceholders(
   "--store 's3://etcd-backups/main?region=eu-central-1' --key-file ~/etcd-owner.key --cluster kubernetes",
 );
@@ -25,14 +22,16 @@ const GENERATED = ['redis', 'api-keys', 'definitions', 'writer-key', 'keeper-key
   (name) => `etcd-kloset-${name}`,
 );
 
+/** The first values under a heading of the chart's page. */
+function readChartValues(heading: string): object {
+  return parse(/```yaml\n([^]*?)```/.exec(text(CHART_PAGE).split(`## ${heading}\n`)[1]!)![1]!) as object;
+}
+
 // The tests build on each other, in the order of the pages.
 describe('the commands of the chapters for a fleet, and of the chart’s page', () => {
   const cluster = useCluster({ controlPlanes: 1 }, { shared: true });
   const sh = (script: string): Promise<string> => runInRepository(cluster().desk, script);
-  /** Runs commands that call the API, while its port is forwarded. */
-  const withApi = (script: string): Promise<string> =>
-    sh(`${forwardPort.trim()} >/dev/null 2>&1 & trap "kill $!" EXIT
-      curl -fsS --retry 30 --retry-delay 1 --retry-connrefused 127.0.0.1:8080/healthz >/dev/null\n${connect}${script}`);
+  const withApi = (script: string): Promise<string> => sh(connect + script);
   const readSecrets = (): Promise<string> =>
     cluster().kubectl(`-n etcd-kloset get secrets ${GENERATED.join(' ')} -o 'jsonpath={.items[*].data}'`);
   const countSnapshots = async (): Promise<number> =>
@@ -43,7 +42,7 @@ describe('the commands of the chapters for a fleet, and of the chart’s page', 
     await prepareForChart(cluster());
     // A fresh kubeadm cluster has this taint, which the test cluster has removed.
     await cluster().kubectl('taint nodes --all node-role.kubernetes.io/control-plane=:NoSchedule');
-    for (const command of [generateKey, writeValues, install]) await sh(command);
+    await sh(WRITE_VALUES + APPLY_VALUES);
     await cluster().kubectl('-n etcd-kloset wait --for=condition=Available deployments --all --timeout=0');
     const output = await sh(test);
     expect(output).toMatch(VERIFIED);
@@ -106,40 +105,48 @@ describe('the commands of the chapters for a fleet, and of the chart’s page', 
     await withApi(retire!);
   });
 
-  it('add a heartbeat with an upgrade', async () => {
-    const values = addValues(readFirstValues(), WATCH_PAGE);
-    for (const webhook of values.config.webhooks) webhook['allowPrivate'] = true;
-    await cluster().desk.writeFile('etcd-kloset-values.yaml', fillPlaceholders(JSON.stringify(values)));
-    await sh(readCommands(WATCH_PAGE, 'Add a heartbeat')[0]!);
-    expect(await sh(test)).toContain('Notification to heartbeat: delivered');
+  it('expose the API with an Ingress in place of the route', async () => {
+    await sh('kubectl -n etcd-kloset create secret tls backups-tls --cert ~/gateway.crt --key ~/gateway.key');
+    await editValues(cluster(), (values) => ({
+      ...values,
+      httpRoute: undefined,
+      ...readChartValues('Expose the API'),
+    }));
+    await sh(APPLY_VALUES);
+    expect(await cluster().kubectl('-n etcd-kloset get httproutes -o name')).toBe('');
+    expect(await waitFor('the Ingress', () => withApi(''))).toContain('"version"');
   });
 
   it('fail, and create no second store, when a reinstallation names the wrong store', async () => {
     await sh('helm uninstall etcd-kloset --namespace etcd-kloset --wait --cascade foreground');
-    const url = fillPlaceholders('s3://etcd-backups/mistyped?region=eu-central-1');
+    const url = fillPlaceholders('s3://etcd-backups/main/mistyped?region=eu-central-1');
     // The Secrets still exist, so the services become ready. Only the setup job fails.
-    await expect(sh(`${install.trim()} --set 'config.stores.main.url=${url}' --timeout 90s`)).rejects.toThrow(
-      /deadline exceeded|timed out/,
-    );
-    await waitFor('the cause in the log', async () => (await sh(readLog)).includes('There is no store in'));
+    await expect(
+      sh(`${APPLY_VALUES.trim()} --set 'config.stores.main.url=${url}' --timeout 90s`),
+    ).rejects.toThrow(/deadline exceeded|timed out/);
+    await waitFor('the cause in the log', async () => (await sh(READ_LOG)).includes('There is no store in'));
     expect(await sh(`! ${test}`)).toMatch(/^FAILED +Backup of kubernetes: .*mistyped/m);
   });
 
   it('keep the keys and the store through upgrade, uninstall and reinstall', async () => {
     const before = await countSnapshots();
-    await sh(install);
+    await sh(APPLY_VALUES);
     expect(await sh(test)).toMatch(VERIFIED);
     expect(await readSecrets()).toBe(secrets);
     expect(await countSnapshots()).toBeGreaterThan(before);
   });
 
-  it('move to separate workers', async () => {
+  it('move to separate workers, and keep them', async () => {
     // The node has two CPUs and no storage class.
     const services = ['api', 'snapshotWorker', 'chunkWorker', 'storageWriter', 'follower'];
-    const smaller = [...services.map((name) => `${name}.replicaCount=1`), 'redis.persistence.enabled=false'];
-    await sh(
-      `${readCommands(CHART_PAGE, 'Move to separate workers')[0]!.trim()} --timeout 10m --set ${smaller.join(',')}`,
-    );
+    await editValues(cluster(), (values) => ({
+      ...values,
+      ...readChartValues('Move to separate workers'),
+      ...Object.fromEntries(services.map((name) => [name, { replicaCount: 1 }])),
+      redis: { persistence: { enabled: false } },
+    }));
+    // The second run stands for the next change or upgrade.
+    await sh(`${APPLY_VALUES.trim()} --timeout 10m\n${APPLY_VALUES}`);
     expect(await cluster().kubectl('-n etcd-kloset get deployments -o name')).toContain(
       'etcd-kloset-chunk-worker',
     );

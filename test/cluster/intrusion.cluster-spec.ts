@@ -1,14 +1,7 @@
 import { readSheetInstallCommand } from './support/chart-installation.ts';
-import { addMinioUser } from './support/minio.ts';
+import { BUCKET, defineS3Function, addMinioUser } from './support/minio.ts';
 import { readMarker, writeMarker } from './support/recovery.ts';
-import {
-  BUCKET,
-  defineS3Function,
-  installRelease,
-  prepareRelease,
-  runAsOperator,
-  tryOnWorkstation,
-} from './support/single-cluster.ts';
+import { installRelease, prepareRelease, runAsOperator, tryOnWorkstation } from './support/single-cluster.ts';
 import { useCluster } from './support/test-cluster.ts';
 import { waitFor } from './support/wait.ts';
 import { fillPlaceholders, readCommands } from './support/workstation.ts';

@@ -7,11 +7,12 @@ import { bracedPrefix } from '@etcd-kloset/jobs';
 import { keys } from '@etcd-kloset/jobs/internal';
 import { type ConfigurationInput } from '@etcd-kloset/platform';
 import { MINUTE_MS } from '@etcd-kloset/timing';
-import { parse } from 'yaml';
+import { readPrintedValues } from '../shipping/support/manual-values.ts';
 import { text } from '../shipping/support/repository.ts';
 import { type Host } from './support/hosts.ts';
 import { buildProductImage } from './support/images.ts';
 import { joinControlPlane } from './support/kubeadm.ts';
+import { installOtherCluster } from './support/other-cluster.ts';
 import { readMarker, writeMarker } from './support/recovery.ts';
 import { callServices, FLEET_STORE, listOpenedProblems, startServices } from './support/services.ts';
 import { installRelease, prepareRelease, runAsOperator, tryOnWorkstation } from './support/single-cluster.ts';
@@ -24,7 +25,7 @@ type ApiSettings = NonNullable<ConfigurationInput['api']>;
 
 const PAGE = 'docs/services/add-clusters.md';
 const API_URL = 'https://10.77.0.1:8443';
-const [CREATE_KEY] = readCommands(PAGE, 'Create a join key') as [string];
+const [CREATE_KEYS] = readCommands('docs/services/kubernetes.md', 'Write the values') as [string];
 const [, AWAIT_JOB] = readCommands(PAGE, 'Join a cluster') as [string, string];
 const [FETCH_MANIFEST, NAME_CLUSTER] = readCommands(PAGE, 'Join a whole fleet') as [string, string];
 const IN_STORE = `--store '${FLEET_STORE}' --cluster prod --key-file safe/identity.txt`;
@@ -131,32 +132,27 @@ describe('two kubeadm clusters that join with one manifest', () => {
 
     // The load balancer leads only to cp1 to cp5.
     await cp(6).bootBlank();
-    const configuration = (await cp(1).sh('cat cluster.yaml'))
-      .replace(/^controlPlaneEndpoint: .*/m, 'clusterName: staging')
-      .replace('[addon/coredns]', '[addon/coredns, addon/kube-proxy]');
-    await cp(6).writeFile('cluster.yaml', `${configuration}\n`);
-    await cp(6).sh('kubeadm init --config cluster.yaml --ignore-preflight-errors=SystemVerification');
-    await desk.writeFile('staging.conf', await cp(6).sh('cat /etc/kubernetes/admin.conf'));
+    const configuration = await cp(1).sh('cat cluster.yaml');
+    await desk.writeFile('staging.conf', await installOtherCluster(cp(6), 'staging', configuration));
     for (const host of [cp(1), cp(6)]) await prepareHost(host);
     expect((await desk.trySh(`timeout 3 bash -c '</dev/tcp/${cp(1).address}/2379'`)).code).toBe(124);
   });
 
   it("join with the manual's commands, and are backed up through their API servers", async () => {
     const { desk } = cluster();
-    const created = await runAsOperator(desk, CREATE_KEY);
+    await runAsOperator(desk, CREATE_KEYS);
     await desk.sh(START_INGRESS);
-    const { api } = (parse(/```yaml\n([^]*?)```/.exec(text(PAGE))![1]!) as { config: { api: ApiSettings } })
-      .config;
+    const api = readPrintedValues().config.api as ApiSettings;
     const joinKey = {
       ...api.joinKeys![0]!,
-      hash: /sha256:\w+/.exec(created)![0],
+      hash: await desk.sh('jq -r .hash join-key.json'),
       allowedEndpoints: ['10.77.0.0/24:6443'],
       follow: '10s',
       ca: await desk.sh('cat api.crt'),
       image: `registry.example.net/etcd-kloset:${(JSON.parse(text('package.json')) as { version: string }).version}`,
     };
     await startServices(cluster(), { publicUrl: API_URL, joinKeys: [joinKey] });
-    await desk.sh(`export CURL_CA_BUNDLE=/root/api.crt JOIN_KEY=${/ek_fleet_\S+/.exec(created)![0]}
+    await desk.sh(`export CURL_CA_BUNDLE=/root/api.crt
       ${FETCH_MANIFEST.replace('https://backups.example.net', API_URL)}`);
 
     await desk.sh(
@@ -167,7 +163,7 @@ describe('two kubeadm clusters that join with one manifest', () => {
       (await cluster().kubectl(`logs ${JOB}`)).includes('create configmap etcd-kloset-cluster'),
     );
     await desk.sh(NAME_CLUSTER.replace('name=staging', 'name=prod'));
-    expect(await desk.sh(AWAIT_JOB)).toContain('The cluster prod has joined');
+    expect(await desk.sh(`${AWAIT_JOB}kubectl logs ${JOB}`)).toContain('The cluster prod has joined');
     await desk.sh(`${FOR_STAGING}\n${AWAIT_JOB}`);
     expect((await readCluster()).portForward).toMatchObject({
       server: 'https://10.77.0.1:6443',

@@ -18,7 +18,7 @@ beforeEach(async () => {
   hosts = await Hosts.create('3.5');
   ({ desk } = hosts);
   await desk.bootBlank();
-  await prepareRelease({ hosts, desk }, '--unpacked');
+  await prepareRelease({ hosts }, '--unpacked');
   await desk.sh('ln -s /share/etcd-kloset-*-linux-* /opt/etcd-kloset');
 });
 afterEach(() => hosts.remove());

@@ -68,7 +68,7 @@ describe('Patroni on three hosts', () => {
       unit() { printf '[Unit]\\n%s\\n[Service]\\nExecStart=/bin/sleep infinity\\n' $2 >$1; }
       unit pooler.service BindsTo=patroni.service; unit web.service PartOf=pooler.service
       systemctl daemon-reload; systemctl start ${UNITS}`);
-    await prepareRelease({ hosts, desk: hosts.desk });
+    await prepareRelease({ hosts });
     await installRelease(hosts.desk, 'archive');
     await query(await findPrimary(), 'create table orders (id int)');
     await runAsOperator(hosts.desk, SETUP!);

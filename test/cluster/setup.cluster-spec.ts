@@ -2,14 +2,8 @@ import { readSheetCommands, readSheetInstallCommand } from './support/chart-inst
 import { listActiveHosts } from './support/host-units.ts';
 import { type Host } from './support/hosts.ts';
 import { expectOneWorkingCluster, readMarker, writeMarker } from './support/recovery.ts';
-import {
-  BUCKET,
-  defineS3Function,
-  installRelease,
-  prepareRelease,
-  runAsOperator,
-  tryOnWorkstation,
-} from './support/single-cluster.ts';
+import { BUCKET, defineS3Function } from './support/minio.ts';
+import { installRelease, prepareRelease, runAsOperator, tryOnWorkstation } from './support/single-cluster.ts';
 import { useCluster } from './support/test-cluster.ts';
 import { waitFor } from './support/wait.ts';
 import { readCommands } from './support/workstation.ts';

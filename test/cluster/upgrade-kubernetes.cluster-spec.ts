@@ -1,16 +1,16 @@
-/* The chart and the image of the previous release are installed, and upgraded with the values that they have. */
+/* The previous release is installed with the commands of its own manual, and upgraded with those of this one. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { run } from '@etcd-kloset/testing';
 import { buildEarlierRelease, PREVIOUS_RELEASE } from '../compat/support/earlier-release.ts';
-import { text } from '../shipping/support/repository.ts';
-import { callApi, installChart, readSlackMessages, runHelmTest } from './support/chart-installation.ts';
+import { inRepository, text } from '../shipping/support/repository.ts';
+import { APPLY_VALUES, callApi, readSlackMessages, runHelmTest } from './support/chart-installation.ts';
 import { buildProductImage } from './support/images.ts';
 import { useCluster } from './support/test-cluster.ts';
 import { waitFor } from './support/wait.ts';
 import { fillPlaceholders, prepareForChart, readCommands, runInRepository } from './support/workstation.ts';
 
-const [UPGRADE] = readCommands('docs/upgrading.md', 'Upgrade the chart');
+const [SAVE_VALUES] = readCommands('docs/upgrading.md', 'Upgrade the chart');
 const STORE = fillPlaceholders(
   "--store 's3://etcd-backups/main?region=eu-central-1' --key-file ~/etcd-owner.key",
 );
@@ -48,13 +48,16 @@ describe('a chart installation of the previous release', () => {
     await controlPlanes[0]!.importImage(await buildProductImage(hosts, previousImage, release));
     await sh('mv charts current-charts');
     await run('cp', ['-rL', path.join(release, 'charts'), path.join(hosts.share, 'repository')]);
-    await installChart(cluster(), controlPlanes[0]!.name);
+    const previousPage = path.relative(inRepository(), path.join(release, 'docs/services/kubernetes.md'));
+    const install = readCommands(previousPage, 'Install with Helm').slice(0, 3).join('').trim();
+    await sh(`${install} --set kubeadm.cluster.follow=10s`);
+    await runHelmTest(cluster());
     expect(await readImage()).toBe(previousImage);
     await writeAndAwaitChangeLog('before-the-upgrade');
     const secrets = await readSecrets();
     const [first] = JSON.parse(await sh(`etcd-kloset snapshots ${STORE} --json`)) as { snapshot: string }[];
 
-    await sh(`rm -r charts; mv current-charts charts\n${UPGRADE!}`);
+    await sh(`rm -r charts; mv current-charts charts\n${SAVE_VALUES!}${APPLY_VALUES}`);
 
     expect(await readImage()).toBe(`registry.example.net/etcd-kloset:${parseVersion(text('package.json'))}`);
     expect(await readSecrets()).toBe(secrets);

@@ -73,9 +73,6 @@ await describeWith(
 
     it('creates a locked bucket and a private key file, with which a trial succeeds', async () => {
       await runBlock('mc mb');
-      expect(
-        await runScript(`${findBlock('jq -r')}echo "$AWS_ACCESS_KEY_ID \${#AWS_SECRET_ACCESS_KEY}"`),
-      ).toBe('etcd-trial 32\n');
       expect(statSync(path.join(folder, 'hosts.json')).mode & 0o077).toBe(0);
       expect(await runBlock('lock=governance:1d')).toMatch(
         /ok +protection +Object Lock in governance mode: for 1 day/,

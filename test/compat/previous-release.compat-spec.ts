@@ -5,11 +5,17 @@ import path from 'node:path';
 import { type EtcdClient, EtcdCluster, needs, run, temporaryFolder } from '@etcd-kloset/testing';
 import { runCommand, runJson } from '../e2e/support/command.ts';
 import { eventually } from '../e2e/support/eventually.ts';
-import { buildEarlierRelease, PREVIOUS_RELEASE, RELEASE_0_4 } from './support/earlier-release.ts';
+import {
+  buildEarlierRelease,
+  PREVIOUS_RELEASE,
+  RELEASE_0_4,
+  RELEASE_0_5,
+} from './support/earlier-release.ts';
 
 const releases = {
   '0.4.0': await buildEarlierRelease(RELEASE_0_4),
-  '0.5.0': await buildEarlierRelease(PREVIOUS_RELEASE),
+  '0.5.0': await buildEarlierRelease(RELEASE_0_5),
+  '0.6.0': await buildEarlierRelease(PREVIOUS_RELEASE),
 };
 const suite = needs({ description: 'the full Git history', isMet: releases['0.4.0'] !== undefined }).describe;
 const parent = temporaryFolder();
@@ -19,7 +25,7 @@ interface Snapshot {
 }
 
 suite('a store that an earlier release has created', () => {
-  const RELEASES = ['0.4.0', '0.5.0'] as const;
+  const RELEASES = ['0.4.0', '0.5.0', '0.6.0'] as const;
   let program: string;
   let etcd: EtcdCluster;
   let client: EtcdClient;

@@ -2,12 +2,12 @@ import { describeWith, helmTemplate, provideTool } from '@etcd-kloset/testing';
 import { parseObjects } from './support/chart.ts';
 import { type Container, type KubeObject, mayReach } from './support/kube-object.ts';
 import { validateObjects } from './support/kube-schemas.ts';
-import { addValues, readFirstValues } from './support/manual-values.ts';
+import { readPrintedValues } from './support/manual-values.ts';
 import { listPods, type Pod } from './support/pods.ts';
 
 /** The values of the manual's first installation. */
 const VALUES = {
-  ...readFirstValues(),
+  ...readPrintedValues(),
   setup: { recipient: 'age1first\nage1second\n' },
 };
 
@@ -32,21 +32,16 @@ await describeWith(
       expect(objects.filter(({ kind }) => /PersistentVolumeClaim|StatefulSet/.test(kind))).toEqual([]);
     });
 
-    it('accepts the values that the later chapters add, and mounts the files that they name', async () => {
-      const values = ['docs/services/request-backups.md', 'docs/services/watch.md'].reduce(
-        addValues,
-        readFirstValues(),
-      );
-      const extended = await render(values);
-      const { data } = extended.find(
+    it('mounts the files that the webhooks name', () => {
+      const { data } = objects.find(
         ({ kind, metadata }) => kind === 'Secret' && metadata.name === 'etcd-kloset-webhooks',
       )!;
-      expect(listSecrets(findPod(extended, 'api'))).toContain('etcd-kloset-webhooks');
+      expect(listSecrets(findPod(objects, 'api'))).toContain('etcd-kloset-webhooks');
       expect(
         Object.keys(data!)
           .map((name) => `/etc/etcd-kloset/webhooks/${name}`)
           .sort(),
-      ).toEqual(values.config.webhooks.map(({ urlFile }) => urlFile).sort());
+      ).toEqual(VALUES.config.webhooks.map(({ urlFile }) => urlFile).sort());
     });
 
     it('requests at most 512 MiB for all services, Redis and the setup job together', () => {
@@ -173,7 +168,7 @@ await describeWith(
         changes: { setup: { recipient: '# public key: age1abc\nAGE-SECRET-KEY-PQ-1ABC' } },
         message: /contains a private key/,
       },
-      { changes: { setup: { recipient: '~/etcd-owner.key.pub' } }, message: /use --set-file/ },
+      { changes: { setup: { recipient: '~/etcd-owner.key.pub' } }, message: /not its name/ },
       { changes: { setup: { recipient: 'age1abc', store: 'other' } }, message: /no such store/ },
       { changes: { image: {} }, message: /Set image.name/ },
       { changes: { autoscaling: { enabled: true } }, message: /needs separate workers/ },
@@ -191,7 +186,7 @@ await describeWith(
       const clusters = {
         other: { store: 'main', endpoints: ['https://[fd00::1]:2479', 'etcd.example.net:2579'] },
       };
-      const named = await render({ config: { stores, clusters } });
+      const named = await render({ config: { api: VALUES.config.api, stores, clusters } });
       const ports = [9000, 7070, 80, 2022, 2479, 2579];
       const reachable = (all: readonly KubeObject[]): number[] =>
         ports.filter((port) => mayReach(all, findPod(all, 'api').labels, '10.0.0.1', port));

@@ -1,5 +1,6 @@
+import { globSync } from 'node:fs';
 import path from 'node:path';
-import { text } from './support/repository.ts';
+import { listShellBlocks, ROOT, text } from './support/repository.ts';
 
 const countWords = (page: string): number => text(page).trim().split(/\s+/).length;
 const listLinkedPages = (page: string, markdown: string): string[] =>
@@ -23,4 +24,30 @@ describe.each(['Protect a fleet', 'Protect one cluster'])('the path "%s"', (head
 
 it('Getting started has fewer than 900 words', () => {
   expect(countWords('docs/getting-started.md')).toBeLessThan(900);
+});
+
+it('a fleet needs at most 15 commands from its bucket to the first event', () => {
+  const blocks = [
+    ...listShellBlocks('docs/services/kubernetes.md'),
+    ...listShellBlocks('docs/services/add-clusters.md').slice(0, 2),
+    ...listShellBlocks('docs/services/request-backups.md'),
+  ];
+  const printed = blocks
+    .join('')
+    .replace(/<<END[^]*?\nEND/, '')
+    .replaceAll(/[\\|]\n/g, '')
+    .trim()
+    .split('\n');
+  const inText = ['switch to the new cluster', 'npm install', 'save the worker'];
+  expect([...printed, ...inText].length).toBeLessThanOrEqual(15);
+});
+
+it('the manual prints one Helm command, which takes its values only from the file', () => {
+  const commands = globSync('docs/**/*.md', { cwd: ROOT }).flatMap(
+    (page) =>
+      text(page)
+        .replaceAll(/\\\n */g, '')
+        .match(/(?<=^ *)helm (upgrade|install) .*/gm) ?? [],
+  );
+  expect([...new Set(commands)]).toEqual([expect.not.stringMatching(/--set|reuse-values/)]);
 });

@@ -1,25 +1,35 @@
 /* The installation of the manual's chart page, from which the disaster scenarios start. */
+import { parse, stringify } from 'yaml';
+import { type ManualValues } from '../../shipping/support/manual-values.ts';
 import { type Host, type ShellResult } from './hosts.ts';
 import { type TestCluster } from './test-cluster.ts';
 import { readCommands, runInRepository } from './workstation.ts';
 
 const PAGE = 'docs/services/kubernetes.md';
-const [generateKey, writeValues, install] = readCommands(PAGE, 'Install with Helm');
+export const WRITE_VALUES = readCommands(PAGE, 'Write the values').join('');
+export const [APPLY_VALUES] = readCommands(PAGE, 'Install with Helm') as [string];
 const [test] = readCommands(PAGE, 'Test the installation');
 
-const FOLLOW_AND_RETENTION = '--set kubeadm.cluster.follow=10s,config.stores.main.retention.keepHourly=48';
+/** Edits the values file, as the manual asks its reader to. */
+export async function editValues(
+  { desk }: TestCluster,
+  edit: (values: ManualValues) => object,
+): Promise<void> {
+  const values = parse(await desk.sh('cat etcd-kloset-values.yaml')) as ManualValues;
+  await desk.writeFile('etcd-kloset-values.yaml', stringify(edit(values)));
+}
 
 /**
- * Installs the chart as printed, with its Slack webhook. Continuous backup and retention are set as the manual describes.
+ * Installs the chart as printed, but with a shorter interval of continuous backup.
  *
  * @param node the node for all pods
  * @returns the recovery sheet that `helm test` printed
  */
 export async function installChart(cluster: TestCluster, node: string): Promise<string> {
+  await runInRepository(cluster.desk, WRITE_VALUES.replaceAll('follow: 1m', 'follow: 10s'));
   // Cordoning the other nodes is unreliable, because the scheduler's view of them is stale after the API servers restart.
-  const options = `${FOLLOW_AND_RETENTION} --set 'nodeSelector.kubernetes\\.io/hostname=${node}'`;
-  for (const command of [generateKey!, writeValues!, `${install!.trim()} ${options}`])
-    await runInRepository(cluster.desk, command);
+  await editValues(cluster, (values) => ({ ...values, nodeSelector: { 'kubernetes.io/hostname': node } }));
+  await runInRepository(cluster.desk, APPLY_VALUES);
   return /^Recovery sheet[^]*--rehearse.*$/m.exec(await runHelmTest(cluster))![0];
 }
 
@@ -46,6 +56,7 @@ export async function readSlackMessages({ desk }: TestCluster): Promise<string[]
     typeof value === 'object' && value !== null ? Object.values(value).flatMap(listTexts) : [String(value)];
   return (await desk.sh('cat slack.jsonl'))
     .split('\n')
+    .filter((line) => line.includes('"blocks"'))
     .map((line) => listTexts(JSON.parse(line)).join('\n').replaceAll('&amp;', '&'));
 }
 

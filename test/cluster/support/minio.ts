@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import path from 'node:path';
+import { buildS3Policy } from '@etcd-kloset/storage/s3-access';
 import { encryptForAdminApi, requireMinio, run } from '@etcd-kloset/testing';
 import { type Hosts } from './hosts.ts';
 import { waitFor } from './wait.ts';
@@ -7,6 +8,12 @@ import { waitFor } from './wait.ts';
 export const S3_CREDENTIALS = { AWS_ACCESS_KEY_ID: 'backups', AWS_SECRET_ACCESS_KEY: 'secret-of-the-bucket' };
 const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret } = S3_CREDENTIALS;
 export const S3_CREDENTIALS_FILE = `[default]\naws_access_key_id = ${id}\naws_secret_access_key = ${secret}\n`;
+export const BUCKET = 'http://10.77.0.1:7070/etcd-backups';
+
+/** Defines the shell function `s3`, which sends a request without a body. curl signs at most one parameter correctly. */
+export function defineS3Function(user: string): string {
+  return `s3() { curl -sS --aws-sigv4 aws:amz:us-east-1:s3 --user "${user}" -H 'x-amz-content-sha256: ${hash('sha256', '')}' "$@"; }`;
+}
 
 /** Starts MinIO on port 7070 of the workstation, with one empty bucket. */
 export async function startMinio({ desk, share }: Hosts, bucket: string): Promise<void> {
@@ -16,6 +23,21 @@ export async function startMinio({ desk, share }: Hosts, bucket: string): Promis
     systemd-run --unit s3 --setenv HOME=/root ${settings.map((each) => `--setenv MINIO_${each}`).join(' ')} \\
       /share/bin/minio server --quiet --address ${desk.address}:7070 /var/s3`);
   await waitFor('MinIO', () => desk.sh('curl -fsS desk:7070/minio/health/cluster'));
+}
+
+/** Starts MinIO as "Create a bucket" leaves it: with Object Lock, and with an access key for one store in hosts.json. */
+export async function startLockedBucket(hosts: Hosts, prefix: string): Promise<void> {
+  await startMinio(hosts, 'unused');
+  await hosts.desk.sh(`${defineS3Function(`${id}:${secret}`)}
+    s3 -f -X PUT -H 'x-amz-bucket-object-lock-enabled: true' ${BUCKET}`);
+  const policy = buildS3Policy(`s3://etcd-backups/${prefix}?endpoint=${new URL(BUCKET).origin}`, {
+    locks: true,
+    deletes: true,
+  });
+  const [accessKey, secretKey] = (await addMinioUser(hosts, 'etcd-hosts', JSON.stringify(policy))).map(
+    (each) => each.split('=')[1],
+  );
+  await hosts.desk.sh('umask 077; cat >hosts.json', JSON.stringify({ accessKey, secretKey }));
 }
 
 /** Adds a user with an IAM policy. @returns the assignments of its two variables */

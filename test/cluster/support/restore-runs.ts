@@ -1,5 +1,6 @@
 import { parse } from 'yaml';
 import { text } from '../../shipping/support/repository.ts';
+import { APPLY_VALUES, WRITE_VALUES } from './chart-installation.ts';
 import { type HostedEtcd, NAMESPACE } from './hosted-etcd.ts';
 import { type TestCluster } from './test-cluster.ts';
 import { waitFor } from './wait.ts';
@@ -43,13 +44,9 @@ subscribe('http.client.response.finish', ({ request: { method, path }, response 
 /** Installs the chart as the manual says, with the controller and restores. */
 export async function installWithRestores(cluster: TestCluster): Promise<void> {
   const sh = (script: string): Promise<string> => runInRepository(cluster.desk, script);
-  const [generateKey, writeValues, install] = readCommands(
-    'docs/services/kubernetes.md',
-    'Install with Helm',
-  );
   await prepareForChart(cluster);
   await sh(
-    `${generateKey!}${writeValues!}kubectl create namespace etcd-kloset\n${readCommands(RESTORE_PAGE, 'Enable restores')[0]!}`,
+    `${WRITE_VALUES}kubectl create namespace etcd-kloset\n${readCommands(RESTORE_PAGE, 'Enable restores')[0]!}`,
   );
   const created = await sh('etcd-kloset services api-key --name controller --role admin');
   const [key, hash] = [/ek_controller_\S+/, /sha256:\w+/].map((pattern) => pattern.exec(created)![0]);
@@ -57,7 +54,6 @@ export async function installWithRestores(cluster: TestCluster): Promise<void> {
     `kubectl --namespace etcd-kloset create secret generic etcd-kloset-controller-key --from-literal=api-key=${key!}`,
   );
   const keys = [
-    { name: 'admin', role: 'admin', hash: '${ADMIN_KEY_HASH}' },
     {
       name: 'controller',
       role: 'admin',
@@ -76,7 +72,7 @@ export async function installWithRestores(cluster: TestCluster): Promise<void> {
     'restores.json',
     JSON.stringify(parse(/```yaml\n([\s\S]*?)```/.exec(text(RESTORE_PAGE))![1]!)),
   );
-  await sh(`${install!.trim()} --timeout 10m --values ~/controller.json --values ~/restores.json`);
+  await sh(`${APPLY_VALUES.trim()} --timeout 10m --values ~/controller.json --values ~/restores.json`);
 }
 
 /** Replaces the controller's pod with one that is killed after each write. */

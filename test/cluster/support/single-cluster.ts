@@ -1,34 +1,26 @@
 /* The surroundings of the manual's pages for one cluster: a downloaded release, an empty bucket and a heartbeat service. */
-import { hash } from 'node:crypto';
 import path from 'node:path';
 import { run } from '@etcd-kloset/testing';
-import { buildS3Policy } from '@etcd-kloset/storage/s3-access';
 import { inRepository } from '../../shipping/support/repository.ts';
 import { runInTerminal } from './chart-installation.ts';
 import { type Host, type ShellResult } from './hosts.ts';
-import { addMinioUser, S3_CREDENTIALS, startMinio } from './minio.ts';
+import { S3_CREDENTIALS, startLockedBucket } from './minio.ts';
 import { type TestCluster } from './test-cluster.ts';
-import { fillPlaceholders, readCommands, startWorkstationServers } from './workstation.ts';
+import { readCommands, startWorkstationServers } from './workstation.ts';
 
 export type ReleaseFile = 'archive' | 'Debian package';
 
-export const BUCKET = 'http://10.77.0.1:7070/etcd-backups';
 const ANSWERS = { ') [1]: ': '', 'Type yes: ': 'yes', '(empty for none): ': '' };
 const SIGN_IN = `export PATH=$PATH:/opt/etcd-kloset ${Object.entries(S3_CREDENTIALS)
   .map((pair) => pair.join('='))
   .join(' ')}`;
-
-/** Defines the shell function `s3`, which sends a request without a body. curl signs at most one parameter correctly. */
-export function defineS3Function(user: string): string {
-  return `s3() { curl -sS --aws-sigv4 aws:amz:us-east-1:s3 --user "${user}" -H 'x-amz-content-sha256: ${hash('sha256', '')}' "$@"; }`;
-}
 
 /**
  * Builds the release into /share, starts the servers, and saves the hosts' access key as hosts.json. The heartbeat service
  * appends each ping to /root/slack.jsonl.
  */
 export async function prepareRelease(
-  { hosts, desk }: Pick<TestCluster, 'hosts' | 'desk'>,
+  { hosts }: Pick<TestCluster, 'hosts'>,
   ...bundleOptions: string[]
 ): Promise<void> {
   await run(
@@ -39,18 +31,8 @@ export async function prepareRelease(
     },
   );
   await run('install', ['-D', process.execPath, path.join(hosts.share, 'bin/node')]);
-  await startMinio(hosts, 'unused');
+  await startLockedBucket(hosts, 'prod');
   await startWorkstationServers(hosts);
-  await desk.sh(`${defineS3Function(Object.values(S3_CREDENTIALS).join(':'))}
-    s3 -f -X PUT -H 'x-amz-bucket-object-lock-enabled: true' ${BUCKET}`);
-  const policy = buildS3Policy(fillPlaceholders('s3://etcd-backups/prod?region=eu-central-1'), {
-    locks: true,
-    deletes: true,
-  });
-  const [accessKey, secretKey] = (await addMinioUser(hosts, 'etcd-hosts', JSON.stringify(policy))).map(
-    (each) => each.split('=')[1],
-  );
-  await desk.sh('umask 077; cat >hosts.json', JSON.stringify({ accessKey, secretKey }));
 }
 
 export async function installRelease(host: Host, file: ReleaseFile): Promise<void> {

@@ -2,9 +2,11 @@ import { copyFileSync, mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { provideTool, run } from '@etcd-kloset/testing';
 import { inRepository, text } from '../../shipping/support/repository.ts';
+import { installCondaPackage } from './conda.ts';
+import { installGateway, resolveApiName } from './gateway.ts';
 import { type Host, type Hosts } from './hosts.ts';
 import { buildProductImage, buildRedisImage } from './images.ts';
-import { S3_CREDENTIALS, S3_CREDENTIALS_FILE, startMinio } from './minio.ts';
+import { S3_CREDENTIALS, S3_CREDENTIALS_FILE, startLockedBucket } from './minio.ts';
 import { type TestCluster } from './test-cluster.ts';
 
 /** The only changes to the manual's commands: its placeholders become the servers on the workstation. */
@@ -13,6 +15,9 @@ const PLACEHOLDERS: readonly (readonly [string, string])[] = [
   ['https://hooks.slack.com/services/YOUR/WEBHOOK/URL', 'http://10.77.0.1:8099/slack'],
   ['https://hc-ping.com/UUID', 'http://10.77.0.1:8099/ping'],
   ['format: slack,', 'format: slack, allowPrivate: true,'],
+  ['format: heartbeat,', 'format: heartbeat, allowPrivate: true,'],
+  ['redis.example.net', '10.77.0.1'],
+  ["['10.0.0.0/16:6443']", "['10.77.0.0/24:6443']\n        ca: $(jq -Rs . ~/gateway.crt)"],
 ];
 
 export function fillPlaceholders(script: string): string {
@@ -31,7 +36,7 @@ export function runInRepository(host: Host, script: string): Promise<string> {
   return host.sh(`cd /share/repository; export PATH=/share/bin:$PATH ${variables.join(' ')}\n${script}`);
 }
 
-/** Gives the workstation the CLI, helm, the deployment files of the repository, and MinIO with the bucket `etcd-backups`. */
+/** Gives the workstation the CLI, helm, and the deployment files of the repository. */
 export async function prepareWorkstation(hosts: Hosts): Promise<void> {
   const { desk, share } = hosts;
   const files = ['charts', 'k8s', 'docker', 'docker-compose.yml'].map((name) => inRepository(name));
@@ -49,23 +54,32 @@ export async function prepareWorkstation(hosts: Hosts): Promise<void> {
 
   await desk.writeFile('.aws/credentials', S3_CREDENTIALS_FILE);
   await desk.sh('ln -s /share/etcd-kloset-*-linux-*/etcd-kloset /usr/local/bin/');
-  await startMinio(hosts, 'etcd-backups');
 }
 
 /**
- * Prepares a cluster for `helm install`: the images on every node, the workstation, DNS for Services, and a Slack receiver that
- * appends each message to /root/slack.jsonl on the workstation. Network policies are not enforced.
+ * Prepares a cluster for "Install on Kubernetes": the images on every node, the workstation, a locked bucket, a Gateway, a team's
+ * Redis, DNS for Services, and a Slack receiver that appends each message to /root/slack.jsonl on the workstation. Network
+ * policies are not enforced.
  *
  * @returns the archives of the images, for nodes that are added later
  */
 export async function prepareForChart({ hosts, controlPlanes, workers }: TestCluster): Promise<string[]> {
   await prepareWorkstation(hosts);
+  await startLockedBucket(hosts, 'main');
   const archives = [await buildProductImage(hosts), await buildRedisImage(hosts)];
-  await Promise.all(
-    [...controlPlanes, ...workers].flatMap((node) => archives.map((archive) => node.importImage(archive))),
-  );
+  await Promise.all([...controlPlanes, ...workers].map((node) => prepareNode(node, archives)));
   await startWorkstationServers(hosts);
+  await installGateway(hosts);
+  const redis = path.dirname(await installCondaPackage('redis-server=7'));
+  await run('cp', ['-a', redis, path.join(hosts.share, 'redis')]);
+  await hosts.desk.sh('systemd-run --unit team-redis /share/redis/bin/redis-server --requirepass PASSWORD');
   return archives;
+}
+
+/** Lets a node run the chart's pods or a join job. */
+export async function prepareNode(node: Host, archives: readonly string[]): Promise<void> {
+  for (const archive of archives) await node.importImage(archive);
+  await resolveApiName(node);
 }
 
 /** Starts the DNS server for Services and the Slack receiver. */

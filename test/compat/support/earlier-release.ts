@@ -4,8 +4,9 @@ import { run } from '@etcd-kloset/testing';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
-/** The commit of release 0.5.0. */
-export const PREVIOUS_RELEASE = '3a99fa94f';
+/** The commit of release 0.6.0. */
+export const PREVIOUS_RELEASE = '7bd2d01ff';
+export const RELEASE_0_5 = '3a99fa94f';
 /** The commit of release 0.4.0, the oldest one that may run beside this version. */
 export const RELEASE_0_4 = 'b50e8edfe';
 

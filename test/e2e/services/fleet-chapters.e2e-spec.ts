@@ -1,6 +1,6 @@
 /*
  * Runs the commands of the chapters for a fleet as they are printed, apart from the addresses. Each test continues the one
- * before. The commands that need Kubernetes or a host run in test/cluster/install-kubernetes.cluster-spec.ts.
+ * before. The commands that need Kubernetes or a host run in test/cluster.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -19,7 +19,7 @@ import {
 } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
 import { parse, stringify } from 'yaml';
-import { addValues, readFirstValues } from '../../shipping/support/manual-values.ts';
+import { readPrintedValues } from '../../shipping/support/manual-values.ts';
 import { inRepository, listShellBlocks, text } from '../../shipping/support/repository.ts';
 import { PROGRAM } from '../support/command.ts';
 import { TestSystem } from '../support/services/test-system.ts';
@@ -37,25 +37,22 @@ await describeWith(
   'the chapters for a fleet',
   ([, redisServer]) => {
     const withPrograms = needs({ program: 'curl' }, { program: 'jq' });
-    const [defineFunction] = /^kloset\(\).*\n/m.exec(text('docs/services/kubernetes.md'))!;
+    const [defineFunction] = /^kloset\(\).*\n/m.exec(text(WATCH_PAGE))!;
     let etcd: EtcdCluster;
     let system: TestSystem;
     let env: NodeJS.ProcessEnv;
-    let ciKey: string;
 
-    async function runBlock(block: string, variables: NodeJS.ProcessEnv = {}): Promise<string> {
+    async function runBlock(block: string): Promise<string> {
       const script = `etcd-kloset() { '${process.execPath}' '${PROGRAM}' "$@" 2>&1; }\n${defineFunction}${block}`;
-      return (
-        await run('bash', ['-eo', 'pipefail', '-c', script], { cwd: home, env: { ...env, ...variables } })
-      ).stdout;
+      return (await run('bash', ['-eo', 'pipefail', '-c', script], { cwd: home, env })).stdout;
     }
 
-    /** Gives the services the API key and the queue of the chapter's values. */
+    /** Gives the services the API key and the queue of the printed values. */
     function applyValues(hash: string): void {
-      const { config } = addValues(readFirstValues(), REQUESTS_PAGE);
+      const { config } = readPrintedValues();
       const configuration = parse(readFileSync(system.configFile, 'utf8')) as Required<ConfigurationInput>;
       writeFileSync(inHome('redis-url'), system.redisServer.url);
-      const keys = [...configuration.api.keys!, { ...config.api!.keys.at(-1), hash }];
+      const keys = [...configuration.api.keys!, { ...config.api.keys.at(-1), hash }];
       const webhooks = [{ ...config.webhooks.at(-1), urlFile: inHome('redis-url') }];
       writeFileSync(
         system.configFile,
@@ -81,9 +78,8 @@ await describeWith(
         KLOSET_API: `${system.apiUrl}/v1`,
         KLOSET_KEY: system.apiKey,
       };
-      const created = await runBlock(listShellBlocks(REQUESTS_PAGE)[0]!);
-      [ciKey] = /ek_ci_\S+/.exec(created)!;
-      applyValues(/sha256:\w+/.exec(created)![0]);
+      await runBlock(listShellBlocks('docs/services/kubernetes.md')[1]!.split('\n')[2]!);
+      applyValues((JSON.parse(readFileSync(inHome('ci-key.json'), 'utf8')) as { hash: string }).hash);
       await system.runAll(['api', 'snapshot-worker', 'chunk-worker', 'storage-writer']);
     });
     afterAll(async () => {
@@ -99,8 +95,9 @@ await describeWith(
     });
 
     withPrograms.it("request a backup with the team's key, and receive its event", async () => {
-      const [, , request, consume] = listShellBlocks(REQUESTS_PAGE);
-      expect(await runBlock(request!, { KLOSET_KEY: ciKey })).toMatch(/^\d{8}t\d{9}z-[0-9a-f]{8}\n$/);
+      const [setVariables, request, consume] = listShellBlocks(REQUESTS_PAGE);
+      const gate = setVariables!.replace('https://backups.example.net', system.apiUrl) + request!;
+      expect(await runBlock(gate)).toMatch(/^\d{8}t\d{9}z-[0-9a-f]{8}\n$/);
       symlinkSync(inRepository('node_modules'), inHome('node_modules'));
       cpSync(inRepository('docs/examples/consume-events.mjs'), inHome('consume-events.mjs'));
       const command = consume!.replace(/redis:[^']*/, system.redisServer.url);
@@ -129,7 +126,7 @@ await describeWith(
     });
 
     withPrograms.it('show the failure of a cluster as a problem, until it is retired', async () => {
-      const [listProblems, addBroken, retire] = listShellBlocks(WATCH_PAGE);
+      const [, listProblems, addBroken, retire] = listShellBlocks(WATCH_PAGE);
       const isReported = async (): Promise<boolean> => (await runBlock(listProblems!)).includes('"broken"');
       await runBlock(addBroken!);
       await pollUntil(isReported, { intervalMs: 1000 });

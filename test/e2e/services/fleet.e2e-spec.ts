@@ -79,10 +79,10 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the un
     const { folder, identityFile, writerKeyFile } = site.store;
     for (const file of ['signing.key', 'signing.key.pub']) rmSync(path.join(site.folder, file));
     rmSync(writerKeyFile);
-    const procedure = text('docs/services/fleet.md').split('## Recover from the loss')[1]!;
+    const procedure = text('docs/services/management-cluster.md').split('## Install in a new')[1]!;
     const toArgument = (word: string): string =>
-      ({ '"$STORE"': folder, 'owner.key': identityFile, 'writer.key': writerKeyFile })[word] ??
-      (word.endsWith('.key') ? path.join(site.folder, word) : word);
+      ({ '"$STORE"': folder, '~/etcd-owner.key': identityFile, '"$KEYS/writer.key"': writerKeyFile })[word] ??
+      word.replace(/^"\$KEYS(.*)"$/, `${site.folder}$1`);
     for (const [, line] of procedure.matchAll(/^ *etcd-kloset (.*)$/gm))
       expect(
         await runCommand([

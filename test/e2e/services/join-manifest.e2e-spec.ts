@@ -24,8 +24,8 @@ import {
   temporaryFolder,
 } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
-import { parse } from 'yaml';
-import { listShellBlocks, text } from '../../shipping/support/repository.ts';
+import { readPrintedValues } from '../../shipping/support/manual-values.ts';
+import { listShellBlocks } from '../../shipping/support/repository.ts';
 import { PROGRAM, runCommand } from '../support/command.ts';
 import { generateServiceAccountKey, KubeadmHost } from '../support/hosts/kubeadm-host.ts';
 import { backupThroughApi, clientOf } from '../support/services/api-calls.ts';
@@ -38,19 +38,17 @@ interface Container {
 }
 
 const PAGE = 'docs/services/add-clusters.md';
-const [, , JOIN, , FETCH_MANIFEST, NAME_CLUSTER] = listShellBlocks(PAGE);
-const values = parse(/```yaml\n([^]*?)```/.exec(text(PAGE))![1]!) as {
-  config: Required<Pick<ConfigurationInput, 'api'>>;
-};
+const [JOIN, , FETCH_MANIFEST, NAME_CLUSTER] = listShellBlocks(PAGE);
+const api = readPrintedValues().config.api as Required<ConfigurationInput>['api'];
 const joinKey = newApiKey('fleet');
-const keyEntry = { ...values.config.api.joinKeys![0]!, hash: joinKey.hash };
+const keyEntry = { ...api.joinKeys![0]!, hash: joinKey.hash };
 const folder = temporaryFolder();
 const IN_NAMESPACE = '/api/v1/namespaces/kube-system';
 const params = { path: { cluster: 'prod' } };
 const tools = Promise.all([requireRedis(), requireKubeApiserver(), provideTool('kubectl')]);
 
 await describeWith(tools, 'the join manifest', ([redisServer, kubeApiserver, { programs }]) => {
-  const withCurl = needs({ program: 'curl' });
+  const withCurl = needs({ program: 'curl' }, { program: 'jq' });
   let etcd: EtcdCluster;
   let controlPlane: ForwardedControlPlane;
   let system: TestSystem;
@@ -78,7 +76,6 @@ await describeWith(tools, 'the join manifest', ([redisServer, kubeApiserver, { p
       HOME: folder,
       KUBECONFIG: controlPlane.apiserver.kubeconfig,
       CURL_CA_BUNDLE: etcd.certificates!.ca,
-      JOIN_KEY: joinKey.token,
     };
     const command = script.replace('https://backups.example.net', publicUrl);
     return (await run('bash', ['-eo', 'pipefail', '-c', command], { cwd: folder, env })).stdout;
@@ -123,6 +120,7 @@ await describeWith(tools, 'the join manifest', ([redisServer, kubeApiserver, { p
   }
 
   beforeAll(async () => {
+    writeFileSync(path.join(folder, 'join-key.json'), JSON.stringify({ key: joinKey.token }));
     etcd = await EtcdCluster.start({ tls: 'mutual' });
     const { ca, server } = etcd.certificates!;
     controlPlane = await startForwardedControlPlane(kubeApiserver, etcd);
@@ -263,7 +261,7 @@ await describeWith(tools, 'the join manifest', ([redisServer, kubeApiserver, { p
 
 await describeWith(provideTool('helm'), "the chart with the manual's join key", () => {
   it("gives the job the chart's image", async () => {
-    const config = { api: { ...values.config.api, joinKeys: [keyEntry] } };
+    const config = { api: { ...api, joinKeys: [keyEntry] } };
     const rendered = await helmTemplate({ image: { name: 'registry.example.net/kloset', tag: '7' }, config });
     expect(rendered).toMatch(/joinKeys:[^]*?image: registry.example.net\/kloset:7\n[^]*?portForward: true/);
   });

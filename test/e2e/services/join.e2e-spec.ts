@@ -356,7 +356,7 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
     };
     await bodyOf(api.PUT('/v1/clusters/{cluster}', { params: manual, body }));
     const refusal = await expectRefusal(join(stranger, 'manual'), 'belongs to another cluster');
-    const [defineFunction] = /^kloset\(\).*\n/m.exec(text('docs/services/kubernetes.md'))!;
+    const [defineFunction] = /^kloset\(\).*\n/m.exec(text('docs/services/watch.md'))!;
     const handOver = listShellBlocks('docs/services/add-clusters.md').at(-1)!.replace('/prod', '/manual');
     const JOIN_ID = /"id":"(\w+)"/.exec(refusal)![1]!;
     const env = {

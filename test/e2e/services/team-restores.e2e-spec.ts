@@ -166,7 +166,7 @@ await describeWith(
       for (let index = 0; index < 40; index++)
         await hosts[0]!.put(`/gateway/routes/${index}`, randomBytes(8).toString('hex'));
 
-      const created = await runBlock(createKey!);
+      const created = await runBlock(createKey!.split('\n')[0]!);
       writeFileSync(inHome('payments.key'), `${/ek_payments_\S+/.exec(created)![0]}\n`, { mode: 0o600 });
       env['PLATFORM_RECIPIENT'] = (await generateIdentity('x25519')).recipient;
       await runBlock(createOwnStore!);

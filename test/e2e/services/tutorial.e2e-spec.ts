@@ -102,7 +102,7 @@ await describeWith(
         await restored.stop();
       }
 
-      const oneLiner = listShellBlocks('README.md').find((block) => block.startsWith('curl'))!;
+      const oneLiner = listShellBlocks('README.md').find((block) => block.startsWith('curl -isS'))!;
       expect(await runBlock(oneLiner)).toMatch(SNAPSHOT_LINE);
       const member = etcd.members[0]!;
       await member.kill();

@@ -1,26 +1,20 @@
-/* The Helm values that the chapters for a fleet write and extend. */
+/* The Helm values that "Install on Kubernetes" prints. */
 import { parse } from 'yaml';
 import { text } from './repository.ts';
 
-interface ManualValues {
+export interface ManualValues {
   readonly config: {
-    readonly api?: { readonly keys: Record<string, unknown>[] };
+    readonly stores: Readonly<Record<string, Record<string, unknown>>>;
+    readonly api: { readonly keys: Record<string, unknown>[]; readonly joinKeys: Record<string, unknown>[] };
     readonly webhooks: ({ readonly urlFile: string } & Record<string, unknown>)[];
   };
   readonly webhookSecrets: { readonly data: Readonly<Record<string, string>> };
 }
 
-/** The values file of the first installation. */
-export function readFirstValues(): ManualValues {
-  return parse(/<<'END'\n([^]*?)\nEND/.exec(text('docs/services/kubernetes.md'))![1]!) as ManualValues;
-}
-
-/** Adds the entries of a page's YAML block to the values, as the page asks its reader to. */
-export function addValues(values: ManualValues, page: string): ManualValues {
-  const { config, webhookSecrets } = parse(/```yaml\n([^]*?)```/.exec(text(page))![1]!) as ManualValues;
-  return {
-    ...values,
-    config: { ...values.config, ...config, webhooks: [...values.config.webhooks, ...config.webhooks] },
-    webhookSecrets: { data: { ...values.webhookSecrets.data, ...webhookSecrets.data } },
-  };
+/** Returns the values with examples in place of the keys that the shell inserts. */
+export function readPrintedValues(): ManualValues {
+  const [, values] = /<<END\n([^]*?)\nEND/.exec(text('docs/services/kubernetes.md'))!;
+  const toExample = (command: string, offset: number): string =>
+    command.includes('.hash') ? `sha256:${String(offset).padStart(64, '0')}` : 'age1example';
+  return parse(values!.replaceAll(/\$\(.*?\)/g, toExample)) as ManualValues;
 }

@@ -324,6 +324,11 @@ export const TOOLS = {
     sources: [{ kind: 'conda', package: 'minio-client=2025.08.13.08.35.41' }],
     howToGetIt: 'Install micromamba.',
   },
+  aws: {
+    programs: ['aws'],
+    sources: [{ kind: 'path' }, { kind: 'conda', package: 'awscli=2.36.47' }],
+    howToGetIt: 'Put the AWS CLI on PATH, or install micromamba.',
+  },
   // A second, independent S3 implementation.
   versitygw: {
     programs: ['versitygw'],
