@@ -251,6 +251,34 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
     });
   });
 
+  // The cluster joined the services. A team requested a backup and restored through the API, and the cluster was then suspended.
+  it('keeps the definition, the suspension, the request and the last write of a joined cluster', async () => {
+    open('format-1-joined');
+    const owner = [...store(), '--key-file', at('identity.txt')];
+    expect(await runJson(['status', ...owner])).toMatchObject({
+      clusters: [{ health: { status: 'suspended' } }],
+    });
+    expect(await runJson(['show', 'latest', ...owner])).toMatchObject({ request: { labelKeys: ['reason'] } });
+    expect((await runCommand(['get', 'latest', '/app/marker', '--time', 'now', ...owner])).stdout).toBe(
+      'third',
+    );
+    const audit = await runCommand(['audit', '--from', '2027-01-04', '--to', '2027-01-04', ...owner]);
+    expect(audit.stdout).toMatch(/fleet {2}cluster: registered[^]*test {2}restore: snapshot file/);
+    await runJson(['services', 'signing-key', '--output', at('signing.key')]);
+    const signed = await runCommand([
+      'services',
+      'sign',
+      ...owner,
+      '--signing-key-file',
+      at('signing.key'),
+      '--yes',
+    ]);
+    expect(signed).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('signed 1 definition') as string,
+    });
+  });
+
   it('keeps apart the timelines of a rollback, although version 0.1 recorded none', async () => {
     cpSync(path.join(RELEASED, 'rolled-back'), folder, { recursive: true });
     chmodSync(at('identity.txt'), 0o600);
