@@ -80,7 +80,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: api
-          image: etcd-kloset/api:0.6.0
+          image: etcd-kloset/api:0.7.0
           ports:
             - { name: http, containerPort: 8080 }
             - { name: ops, containerPort: 9464 }
@@ -225,7 +225,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: snapshot-worker
-          image: etcd-kloset/snapshot-worker:0.6.0
+          image: etcd-kloset/snapshot-worker:0.7.0
           ports:
             - { name: ops, containerPort: 9464 }
           env:
@@ -370,7 +370,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: chunk-worker
-          image: etcd-kloset/chunk-worker:0.6.0
+          image: etcd-kloset/chunk-worker:0.7.0
           ports:
             - { name: ops, containerPort: 9464 }
           env:
@@ -481,7 +481,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: storage-writer
-          image: etcd-kloset/storage-writer:0.6.0
+          image: etcd-kloset/storage-writer:0.7.0
           ports:
             - { name: ops, containerPort: 9464 }
           env:

@@ -32,6 +32,7 @@ api:
   # `::` means all IPv4 and IPv6 addresses.
   listen: { host: '::', port: 8080 }
   trustedProxies: 1
+  # With `setup`, the chart also adds this entry to a list of your own, unless that list is empty or has a key named admin.
   keys:
     - { name: admin, role: admin, hash: '${ADMIN_KEY_HASH}' }
   # joinKeys lets kubeadm clusters register themselves: see docs/services/add-clusters.md.

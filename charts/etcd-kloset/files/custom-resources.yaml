@@ -154,7 +154,7 @@ spec:
                     cron:
                       type: string
                       maxLength: 100
-                      description: minute, hour, day of the month, month, day of the week
+                      description: minute, hour, day of the month, month, day of the week; or a macro such as `@daily`
                     timeZone:
                       type: string
                       maxLength: 60

@@ -142,7 +142,7 @@ spec:
                   description: The backup schedule.
                   properties:
                     cron:
-                      description: minute, hour, day of the month, month, day of the week
+                      description: minute, hour, day of the month, month, day of the week; or a macro such as `@daily`
                       maxLength: 100
                       type: string
                     jitterSeconds:
@@ -798,7 +798,7 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
       containers:
         - name: controller
-          image: etcd-kloset/controller:0.6.0
+          image: etcd-kloset/controller:0.7.0
           ports:
             - { name: ops, containerPort: 9464 }
           securityContext:

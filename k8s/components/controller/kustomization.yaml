@@ -7,4 +7,4 @@ kind: Component
 resources:
   - controller.yaml
 images:
-  - { name: etcd-kloset/controller, newTag: 0.6.0 }
+  - { name: etcd-kloset/controller, newTag: 0.7.0 }

@@ -7,4 +7,4 @@ kind: Component
 resources:
   - drill-worker.yaml
 images:
-  - { name: etcd-kloset/drill-worker, newTag: 0.6.0 }
+  - { name: etcd-kloset/drill-worker, newTag: 0.7.0 }

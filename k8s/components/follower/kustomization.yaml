@@ -4,4 +4,4 @@ kind: Component
 resources:
   - follower.yaml
 images:
-  - { name: etcd-kloset/follower, newTag: 0.6.0 }
+  - { name: etcd-kloset/follower, newTag: 0.7.0 }
