@@ -32,7 +32,7 @@ const [CONNECT] = readCommands('docs/services/watch.md', 'Connect to the API') a
 const [SET_STORE] = readCommands(LOSS_PAGE, 'Recover the management cluster') as [string];
 const FOR_PROD = 'export KUBECONFIG=/root/prod.conf';
 const SNAPSHOT = /^\d{8}t\d{9}z-[0-9a-f]{8}$/;
-const ANSWERS = { ') [1]: ': '', 'Type yes: ': 'yes' };
+const ANSWERS = { ') [1]: ': '', 'Type yes: ': 'yes', 'to sign 1 definition: ': 'yes' };
 
 describe('the path for a fleet', () => {
   const cluster = useCluster({ controlPlanes: 1 }, { shared: true });
@@ -102,7 +102,7 @@ describe('the path for a fleet', () => {
 
   it('has locked the backups, and applies retention and continuous backup to the joined cluster', async () => {
     const store = '--store "$STORE" --key-file ~/etcd-owner.key --cluster prod';
-    expect(await sh(`${SET_STORE}etcd-kloset locks list ${store}`)).toContain('compliance');
+    expect(await sh(`${SET_STORE}etcd-kloset locks list ${store}`)).toMatch(/[1-9]\d* locked, 0 unlocked/);
     await sh(`${FOR_PROD}; kubectl create namespace followed`);
     await waitFor(
       'the namespace in the change log',
