@@ -88,6 +88,14 @@ await describeWith(provideTool('helm'), 'the API of the chart', () => {
     expect(parse(file!)).toHaveProperty('api.keys', expected);
   });
 
+  it.each([
+    [[{ ...TEAM, hash: 'ek_shop_secret' }], /The API key shop has no valid hash/],
+    [[{ ...TEAM, hash: 'sha256:…' }], /The API key shop has no valid hash/],
+    [[TEAM, TEAM], /Two API keys have the name shop/],
+  ])('refuses the keys %j before they reach the cluster', async (keys, message) => {
+    await expect(render({}, { keys })).rejects.toThrow(message);
+  });
+
   it.each(['remoteStores', 'webhookSecrets'])('restarts when %s.data changes', async (section) => {
     const renderPod = async (secret: string): Promise<unknown> =>
       (await render({ [section]: { data: { secret } } })).find(

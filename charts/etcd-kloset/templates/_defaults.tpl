@@ -98,7 +98,15 @@ so every template includes this first. Including it again changes nothing.
 {{- fail "persistence.accessModes is ReadWriteOncePod, but the pods of all services mount the volume. Use ReadWriteOnce or ReadWriteMany." }}
 {{- end }}
 {{- if and .Values.httpRoute.enabled (not (and .Values.httpRoute.parentRefs .Values.config.api.publicUrl)) }}
-{{- fail "httpRoute needs httpRoute.parentRefs, which names your Gateway, and config.api.publicUrl, such as https://backups.example.net." }}
+{{- fail "httpRoute needs httpRoute.parentRefs, which names your Gateway, and config.api.publicUrl, such as https://backups.example.net. If your values have both, check that `config:` appears only once." }}
+{{- end }}
+{{- $keyNames := list }}
+{{- range concat (.Values.config.api.keys | default list) (.Values.config.api.joinKeys | default list) }}
+{{- if not (regexMatch "^sha256:[0-9a-f]{64}$|\\$\\{" (toString .hash)) }}
+{{- fail (printf "The API key %v has no valid hash. Give the hash that `etcd-kloset services api-key` prints, and never the key itself." .name) }}
+{{- end }}
+{{- if has .name $keyNames }}{{ fail (printf "Two API keys have the name %v. Give each its own." .name) }}{{ end }}
+{{- $keyNames = append $keyNames .name }}
 {{- end }}
 {{- if .Values.config.controller }}
 {{- fail "config.controller has no effect. Move these settings to controller.config." }}
