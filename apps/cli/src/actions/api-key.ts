@@ -36,7 +36,7 @@ export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report
   report.answer({ name, role: roleOrRoles, clusters: labels, ...optionalSettings, key: token, hash }, () =>
     [
       `The API key (it is not shown again):\n\n  ${token}\n`,
-      'Add this entry to etcd-kloset.yaml:\n',
+      'Add this entry to etcd-kloset.yaml, or below `config` in the Helm values:\n',
       ...(isJoinKey ? formatJoinKeyEntry(name, hash) : formatConfigEntry(name, roleOrRoles, hash, labels)),
       ...Object.entries(optionalSettings).map(
         ([setting, settingValue]) => `      ${setting}: ${JSON.stringify(settingValue)}`,
