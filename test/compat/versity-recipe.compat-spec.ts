@@ -58,6 +58,19 @@ await describeWith(
       ).toMatch(/paid$/);
     });
 
+    it('narrows the key to one cluster, which still backs up', async () => {
+      const lastCommands = RECIPE.slice(RECIPE.indexOf('etcd-kloset setup'));
+      await sh(
+        `set -eo pipefail\n${lastCommands.replace('--print-policy', '$& --cluster prod --key-file identity.txt')}`,
+      );
+      const backUp = (cluster: string): Promise<string> =>
+        asHosts(
+          `etcd-kloset backup --key-file identity.txt --cluster ${cluster} --endpoints ${etcd.endpoints[0]!}`,
+        );
+      await backUp('prod');
+      await expect(backUp('other')).rejects.toThrow(/AccessDenied|denied/);
+    });
+
     it('gives that key no access outside the store', async () => {
       await expect(
         asHosts(

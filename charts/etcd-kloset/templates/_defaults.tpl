@@ -102,7 +102,8 @@ so every template includes this first. Including it again changes nothing.
 {{- end }}
 {{- $keyNames := list }}
 {{- range concat (.Values.config.api.keys | default list) (.Values.config.api.joinKeys | default list) }}
-{{- if not (regexMatch "^sha256:[0-9a-f]{64}$|\\$\\{" (toString .hash)) }}
+{{- /* Any other text may be a placeholder that a tool replaces after Helm. */}}
+{{- if regexMatch "^ek_|^(sha256:…|null)$" (toString .hash) }}
 {{- fail (printf "The API key %v has no valid hash. Give the hash that `etcd-kloset services api-key` prints, and never the key itself." .name) }}
 {{- end }}
 {{- if has .name $keyNames }}{{ fail (printf "Two API keys have the name %v. Give each its own." .name) }}{{ end }}
