@@ -60,6 +60,6 @@ export async function createGateway({ desk }: Hosts): Promise<void> {
   await waitFor('the Gateway', () => desk.sh('kubectl apply -f -', GATEWAY));
   await desk.sh(`systemctl stop gateway || true
     systemd-run --collect --unit gateway --setenv KUBECONFIG="$KUBECONFIG" /share/bin/traefik --global.checkNewVersion=false \\
-      --entryPoints.https.address=:443 --providers.kubernetesGateway --providers.kubernetesIngress
+      --entryPoints.https.address=:443 --entryPoints.https.http.tls --providers.kubernetesGateway --providers.kubernetesIngress
     kubectl -n gateway wait gateway/public --for condition=Programmed --timeout 5m`);
 }
