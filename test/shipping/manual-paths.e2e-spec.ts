@@ -49,5 +49,7 @@ it('the manual prints one Helm command, which takes its values only from the fil
         .replaceAll(/\\\n */g, '')
         .match(/(?<=^ *)helm (upgrade|install) .*/gm) ?? [],
   );
-  expect([...new Set(commands)]).toEqual([expect.not.stringMatching(/--set|reuse-values/)]);
+  expect([...new Set(commands)]).toEqual([
+    'helm upgrade --install etcd-kloset charts/etcd-kloset --namespace etcd-kloset --create-namespace --wait --wait-for-jobs --values ~/etcd-kloset-values.yaml',
+  ]);
 });
