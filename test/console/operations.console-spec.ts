@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { bodyOf } from '@etcd-kloset/client';
 import { TcpProxy } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { type Page, type Request } from 'playwright-core';
 import { parse } from 'yaml';
 import { backupThroughApi, clientOf, committed } from '../e2e/support/services/api-calls.ts';
@@ -187,6 +188,17 @@ await describeConsole('daily operations in the console', (fixture) => {
   });
 
   it('show a failed backup on its own page, retry it on a phone, and cancel the retry', async () => {
+    const client = clientOf(api());
+    const search = { params: { path: { cluster: 'search' } } };
+    const readStatus = async () => (await bodyOf(client.GET('/v1/clusters/{cluster}', search))).status;
+    await pollUntil(async () => (await readStatus()).failed);
+    // The API repeats a failed scheduled backup until a repetition is cancelled. That job has its own link, and a retry would join it.
+    await pollUntil(async () => {
+      const { running } = await readStatus();
+      if (running !== undefined)
+        await client.POST('/v1/jobs/{job}/cancel', { params: { path: { job: running.id } } });
+      return running === undefined;
+    });
     const page = await fixture.open('adminKey', PHONE);
     await goTo(page, 'clusters/search');
     await page.getByRole('link', { name: 'View job' }).first().click();
@@ -196,14 +208,12 @@ await describeConsole('daily operations in the console', (fixture) => {
       .first()
       .waitFor();
     expect(await findAccessibilityProblems(page)).toEqual([]);
-    // The demo's first backup of this cluster may still be making its attempts.
-    const cancel = page
-      .getByRole('group', { name: 'Backup in progress' })
-      .getByRole('button', { name: 'Cancel' });
-    if (await cancel.isVisible()) await cancel.click();
     await page.getByRole('button', { name: 'Retry' }).click();
     await page.getByRole('link', { name: 'Retry of an earlier job' }).waitFor();
-    await cancel.click();
+    await page
+      .getByRole('group', { name: 'Backup in progress' })
+      .getByRole('button', { name: 'Cancel' })
+      .click();
     await page.getByText('cancelled', { exact: true }).first().waitFor();
   });
 });
