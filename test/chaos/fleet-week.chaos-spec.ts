@@ -13,8 +13,8 @@ import { ClusterFailures, type Disruption, NIGHTLY, OUTAGES, UNAVAILABLE } from 
 const release = await buildEarlierRelease(PREVIOUS_RELEASE);
 const SERVICES: readonly ServiceName[] = ['api', ...WORKERS, 'follower', 'store-keeper'];
 const [FAILED, RECOVERED] = [
-  formatTitle('critical', 'Backup failed'),
-  formatTitle('resolved', 'Backup failed'),
+  formatTitle('critical', 'Backup failed: etcd does not answer'),
+  formatTitle('resolved', 'Backup failed: etcd does not answer'),
 ];
 const [ROTATING, ROTATED] = [
   formatTitle('warning', 'Old key still in use'),

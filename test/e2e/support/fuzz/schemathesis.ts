@@ -118,6 +118,10 @@ const REFUSALS: Readonly<Record<string, readonly number[]>> = {
   // The fuzzer cannot guess the API key or the ticket in these requests.
   beginSession: [401],
   downloadWithTicket: [401],
+  // These take a join key, and refuse the fuzzer's API key.
+  joinCluster: [401],
+  checkJoin: [401],
+  readJoinManifest: [401],
 };
 
 /** The statuses that reject an invalid request. One that is too large is rejected before it is parsed. */
