@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { snapshotRecordName } from '@etcd-kloset/kloset';
 import { type Boot } from '@etcd-kloset/platform';
@@ -73,6 +73,7 @@ describe('a backup that a caller waits for', () => {
     const id = await putRecord();
     await store.asOwner('prod', (cluster) => {
       const file = path.join(store.url, snapshotRecordName(cluster.id, id));
+      chmodSync(file, 0o600);
       writeFileSync(file, readFileSync(file).subarray(0, 10));
       return Promise.resolve();
     });
