@@ -1,4 +1,5 @@
 /* More rows for the table of incidents: accidents that break the binding of a claim and a volume. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Incident, type Scene } from './revert-incidents.ts';
 import { buildObject, buildStatefulSet } from './revert-objects.ts';
 
@@ -78,6 +79,8 @@ export const VOLUME_INCIDENTS: readonly Incident[] = [
         expect((await revert(5, ...options)).stdout).toMatch(
           /is bound to the volume without-data, but its old data is on the volume with-data\..*to zero.*delete the claim/,
         );
+      // A person first reads the advice. A write within ten seconds of the mistake would count as a part of it.
+      await sleep(11_000);
       await kubectl('scale statefulset db --replicas 0');
       await kubectl('delete pvc data-db-0');
       await revert(0);
