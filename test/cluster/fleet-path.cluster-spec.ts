@@ -109,9 +109,13 @@ describe('the path for a fleet', () => {
       () => sh(`${SET_STORE}etcd-kloset get latest /registry/namespaces/followed --time now ${store}`),
       10_000,
     );
-    expect(JSON.parse(await sh(`${SET_STORE}etcd-kloset policy show ${store} --json`))).toMatchObject({
-      clusters: [{ policy: { retention: { hourly: 48, daily: 30, monthly: 12 } } }],
-    });
+    // The API records the policy of a new cluster within two minutes.
+    const policy = await waitFor(
+      'the stored policy',
+      () => sh(`${SET_STORE}etcd-kloset policy show ${store} --json | jq -e '.clusters[0].policy'`),
+      5000,
+    );
+    expect(JSON.parse(policy)).toMatchObject({ retention: { hourly: 48, daily: 30, monthly: 12 } });
   });
 
   it('lets a team restore through the Gateway after one more entry, and keeps the admin key', async () => {
