@@ -100,7 +100,7 @@ describe('the path for a fleet', () => {
     expect(await readSlackMessages(cluster())).toHaveLength(1);
   });
 
-  it('has locked the backups, and applies retention and continuous backup to the joined cluster', async () => {
+  it('has locked the backups of the joined cluster, and backs it up continuously', async () => {
     const store = '--store "$STORE" --key-file ~/etcd-owner.key --cluster prod';
     expect(await sh(`${SET_STORE}etcd-kloset locks list ${store}`)).toMatch(/[1-9]\d* locked, 0 unlocked/);
     await sh(`${FOR_PROD}; kubectl create namespace followed`);
@@ -109,13 +109,6 @@ describe('the path for a fleet', () => {
       () => sh(`${SET_STORE}etcd-kloset get latest /registry/namespaces/followed --time now ${store}`),
       10_000,
     );
-    // The API records the policy of a new cluster within two minutes.
-    const policy = await waitFor(
-      'the stored policy',
-      () => sh(`${SET_STORE}etcd-kloset policy show ${store} --json | jq -e '.clusters[0].policy'`),
-      5000,
-    );
-    expect(JSON.parse(policy)).toMatchObject({ retention: { hourly: 48, daily: 30, monthly: 12 } });
   });
 
   it('lets a team restore through the Gateway after one more entry, and keeps the admin key', async () => {
@@ -136,6 +129,18 @@ describe('the path for a fleet', () => {
       await cluster().desk.sh(`export HOME=/root/team\n${restore.replace('cp1,cp2,cp3', 'cp6')}`),
     ).toContain('restored /root/team/prod.db');
     await expectProtected('kubernetes', 'prod');
+  });
+
+  // The maintenance worker looks for new clusters hourly, and at a restart such as that of the upgrade above.
+  it('applies the printed retention to the joined cluster', async () => {
+    const retention = await waitFor(
+      'the retention in the stored policy',
+      () =>
+        sh(`${SET_STORE}etcd-kloset policy show --store "$STORE" --key-file ~/etcd-owner.key --cluster prod --json |
+          jq -e '.clusters[0].policy.retention'`),
+      5000,
+    );
+    expect(JSON.parse(retention)).toEqual({ hourly: 48, daily: 30, monthly: 12 });
   });
 
   it('recovers the lost management cluster from its own backup', async () => {
