@@ -119,6 +119,10 @@ describe('the path for a fleet', () => {
       return { ...added, ...values };
     });
     await sh(APPLY_VALUES);
+    // As the manual says, the old pod answers for some more seconds, and does not know the new key.
+    await waitFor('the end of the old pod', () =>
+      sh('[ "$(kubectl -n etcd-kloset get pods -l app.kubernetes.io/component=api -o name | wc -l)" = 1 ]'),
+    );
     await cluster().desk.sh(
       'umask 077; mkdir team; cat >team/payments.key',
       /ek_payments_\S+/.exec(created)![0],
