@@ -101,7 +101,7 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
     await call(api, 'readCluster', 404, { params: { cluster: 'hourly' } });
     const listCodes = async (): Promise<string[]> =>
       (await call(api, 'listOpenProblems', 200)).body.items.map(({ code }) => code);
-    // A gap is a report of the services, which the next round drops.
+    // The cluster's own problems close at once. The gap closes when the API next updates its list of problems.
     expect(await listCodes()).not.toContain('backup.too-old');
     expect(await until(listCodes, (codes) => codes.length === 0)).toEqual([]);
     await call(api, 'readSnapshot', 200, { params: { snapshot: 'latest' }, query: { cluster: 'hourly' } });
