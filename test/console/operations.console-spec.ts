@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { bodyOf } from '@etcd-kloset/client';
 import { TcpProxy } from '@etcd-kloset/testing';
-import { pollUntil } from '@etcd-kloset/timing';
 import { type Page, type Request } from 'playwright-core';
 import { parse } from 'yaml';
 import { backupThroughApi, clientOf, committed } from '../e2e/support/services/api-calls.ts';
@@ -187,34 +186,32 @@ await describeConsole('daily operations in the console', (fixture) => {
     await commandsFor('store').first().waitFor();
   });
 
-  it('show a failed backup on its own page, retry it on a phone, and cancel the retry', async () => {
+  it('open a failed backup from the history, retry it on a phone, and cancel the retry', async () => {
     const client = clientOf(api());
-    const search = { params: { path: { cluster: 'search' } } };
-    const readStatus = async () => (await bodyOf(client.GET('/v1/clusters/{cluster}', search))).status;
-    await pollUntil(async () => (await readStatus()).failed);
-    // The API repeats a failed scheduled backup until a repetition is cancelled. That job has its own link, and a retry would join it.
-    await pollUntil(async () => {
-      const { running } = await readStatus();
-      if (running !== undefined)
-        await client.POST('/v1/jobs/{job}/cancel', { params: { path: { job: running.id } } });
-      return running === undefined;
-    });
-    const page = await fixture.open('adminKey', PHONE);
-    await goTo(page, 'clusters/search');
-    await page.getByRole('link', { name: 'View job' }).first().click();
-    await page.getByRole('heading', { name: 'Backup of search' }).waitFor();
-    await page
-      .getByText(/ECONNREFUSED|refuse/)
-      .first()
-      .waitFor();
-    expect(await findAccessibilityProblems(page)).toEqual([]);
-    await page.getByRole('button', { name: 'Retry' }).click();
-    await page.getByRole('link', { name: 'Retry of an earlier job' }).waitFor();
-    await page
-      .getByRole('group', { name: 'Backup in progress' })
-      .getByRole('button', { name: 'Cancel' })
-      .click();
-    await page.getByText('cancelled', { exact: true }).first().waitFor();
+    const stopped = { params: { path: { cluster: 'stopped' } } };
+    // The cluster has no schedule, because a retry would join the repetition of a failed scheduled backup.
+    const { endpoints } = await bodyOf(
+      client.GET('/v1/clusters/{cluster}', { params: { path: { cluster: 'search' } } }),
+    );
+    await bodyOf(client.PUT('/v1/clusters/{cluster}', { ...stopped, body: { store: 'main', endpoints } }));
+    try {
+      const page = await fixture.open('adminKey', PHONE);
+      await goTo(page, 'clusters/stopped');
+      await page.getByRole('button', { name: 'Back up now', exact: true }).click();
+      await page.getByRole('row').filter({ hasText: 'Backup failed' }).getByRole('link').first().click();
+      await page.getByRole('heading', { name: 'Backup of stopped' }).waitFor();
+      await page.getByText('refuses connections').waitFor();
+      expect(await findAccessibilityProblems(page)).toEqual([]);
+      await page.getByRole('button', { name: 'Retry' }).click();
+      await page.getByRole('link', { name: 'Retry of an earlier job' }).waitFor();
+      await page
+        .getByRole('group', { name: 'Backup in progress' })
+        .getByRole('button', { name: 'Cancel' })
+        .click();
+      await page.getByText('cancelled', { exact: true }).first().waitFor();
+    } finally {
+      await bodyOf(client.DELETE('/v1/clusters/{cluster}', stopped));
+    }
   });
 });
 
