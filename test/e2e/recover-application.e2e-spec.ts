@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { readFileSync, writeFileSync, rmSync, utimesSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, writeFileSync, rmSync, utimesSync } from 'node:fs';
 import path from 'node:path';
 import {
   describeWith,
@@ -207,25 +207,49 @@ await describeWith(requireEtcd('3.5'), 'an application other than Kubernetes', (
     expect([await host.get('lock'), await host.get('config')]).toEqual(['', 'kept']);
   });
 
-  it('is offered the newest stored write first', async () => {
+  it('is offered the newest stored write first, with a command that includes a later upload', async () => {
     const host = await startCluster();
+    const storeWrite = async (value: string): Promise<void> => {
+      const follower = startCommand([
+        'follow',
+        ...inStore(),
+        '--endpoints',
+        host.endpoint,
+        '--interval',
+        '1s',
+      ]);
+      try {
+        await host.put('config', value);
+        const get = ['get', 'latest', 'config', '--time', 'now', ...inStore()];
+        await pollUntil(async () => (await runCommand(get)).stdout.includes(value), { intervalMs: 300 });
+      } finally {
+        follower.process.kill();
+        await follower.result;
+      }
+    };
+    const store = owner[1]!;
     await backUp(host);
-    const follower = startCommand(['follow', ...inStore(), '--endpoints', host.endpoint, '--interval', '1s']);
-    try {
-      await host.put('config', 'newest');
-      const get = ['get', 'latest', 'config', '--time', 'now', ...inStore()];
-      await pollUntil(async () => (await runCommand(get)).stdout.includes('newest'), { intervalMs: 300 });
-    } finally {
-      follower.process.kill();
-      await follower.result;
-    }
+    await storeWrite('uploaded early');
+    cpSync(store, `${store}-early`, { recursive: true });
+    await storeWrite('uploaded late');
+    // The diagnosis sees the store without the last upload.
+    renameSync(store, `${store}-late`);
+    renameSync(`${store}-early`, store);
     await host.stopUnit();
     rmSync(path.join(host.root, 'var/lib/etcd/member'), { recursive: true });
     host.switchOn();
     await host.get('config');
-    expect((await tryRecover(host)).stderr).toMatch(
-      /Recover the newest stored write: .* recover \d{8}t\S+ --revision \d+ .*\n.*Or only the snapshot/,
-    );
+    const { stderr } = await tryRecover(host);
+    const offer = /Recover the newest stored write: .*? (recover \d{8}t.*)\n.*Or only the snapshot/;
+    expect(stderr).toMatch(offer);
+
+    cpSync(`${store}-late`, store, { recursive: true, force: false });
+    for (let run = 1; run <= 2; run++) {
+      await requireSuccess(runCommand([...offer.exec(stderr)![1]!.split(' '), '--yes'], host.environment));
+      expect(await host.get('config')).toBe('uploaded late');
+      await host.put('config', 'after the recovery');
+      await backUp(host);
+    }
   });
 
   it('is started again after a resumed recovery and an undo, and fails the checks if it cannot start', async () => {

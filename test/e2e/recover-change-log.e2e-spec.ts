@@ -159,7 +159,7 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
         new RegExp(`1\\. From the newest stored write: revision ${mistake} [^]*\\n2\\. From snapshot`),
       );
       expect(output.match(/Diagnosis:/g)).toHaveLength(1);
-      expect(output).toMatch(new RegExp(`recover \\d{8}t\\S+ --revision ${mistake} `));
+      expect(output).toMatch(/recover \d{8}t\S+ --time now /);
       expect({ code, output }).toMatchObject({ code: 0 });
       expect(await host.get('a')).toBe(value);
     });

@@ -67,11 +67,9 @@ export async function findNewestWriteOffer(
   );
   if (at === undefined || (reference === id && at.revision <= snapshot.summary.revision)) return undefined;
   const { revision, written: time } = at;
-  return {
-    revision,
-    time,
-    command: suggestCommand('recover', [reference], { revision, ...repeatedOptions }),
-  };
+  // A follower can store the last writes a minute after etcd has failed, so the command names the end of the snapshot's
+  // timeline instead of a revision. A recovery starts a new timeline, and so does not move that end.
+  return { revision, time, command: suggestCommand('recover', [id], { time: 'now', ...repeatedOptions }) };
 }
 
 /** Opens the newest stored write after a snapshot. It includes writes that arrived while the operator was being asked. */
