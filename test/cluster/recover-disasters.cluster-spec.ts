@@ -110,7 +110,9 @@ describe('three kubeadm hosts that the chart backs up', () => {
     const [command] = /etcd-kloset recover [^\n`]*/.exec(
       await waitForMessage(/\[CRITICAL\].*etcd lost its data/),
     )!;
-    expect(await runAsOperator(`${SIGN_IN}\n${command} --ssh cp1,cp2,cp3`)).toMatch(
+    // The notification cannot know where the operator keeps the owner key.
+    const withOwnerKey = command.replace('--key-file identity.txt', '--key-file etcd-owner.key');
+    expect(await runAsOperator(`${SIGN_IN}\n${withOwnerKey} --ssh cp1,cp2,cp3`)).toMatch(
       /Open problems, as in `status`:\s+etcd lost its data: kubernetes was at/,
     );
     expect(await readMarker(cluster)).toBe('before the loss');
