@@ -245,7 +245,9 @@ await describeWith(requireEtcd('3.5'), 'an application other than Kubernetes', (
 
     cpSync(`${store}-late`, store, { recursive: true, force: false });
     for (let run = 1; run <= 2; run++) {
-      await requireSuccess(runCommand([...offer.exec(stderr)![1]!.split(' '), '--yes'], host.environment));
+      const command = [...offer.exec(stderr)![1]!.split(' '), '--yes'];
+      const output = await requireSuccess(runCommand(command, host.environment));
+      expect(/warning: the store has later writes/i.test(output)).toBe(run === 2);
       expect(await host.get('config')).toBe('uploaded late');
       await host.put('config', 'after the recovery');
       await backUp(host);

@@ -56,7 +56,7 @@ export async function resolveRestorePoint(
   );
   restorePoint.warnings.forEach(report.warn);
   if (restorePoint.at !== undefined && time !== undefined)
-    report.note(describeRevisionAtTime(time, restorePoint.at));
+    report.note(describeRevisionAtTime(time, restorePoint.at, isLatest));
   return { reference: restorePoint.snapshot, revision: restorePoint.revision };
 }
 

@@ -25,9 +25,11 @@ export function formatRestorePoint(plan: {
 export function describeRevisionAtTime(
   time: TargetTime,
   { revision, written: writeTime, next: nextWriteStoredAt }: RevisionAtTime,
+  isLatest = true,
 ): string {
   const revisionText = `revision ${formatCount(revision)}, written ${formatTime(writeTime.toISOString())}`;
-  if (time === 'now') return `the newest stored write is ${revisionText}`;
+  if (time === 'now')
+    return `${isLatest ? 'the newest stored write is' : "the newest stored write in this snapshot's timeline is"} ${revisionText}`;
   const nextWriteSuffix =
     nextWriteStoredAt === undefined
       ? ''
@@ -52,7 +54,7 @@ export function describeDeletedBackups(count: number): string {
   );
 }
 
-/** The note for a restore point that was chosen although the store has later ones. */
+/** Describes a restore point that was chosen although the store has later ones. */
 export function describeOmittedWrites(newest: NewestWrite): string {
   return `the store has later writes, up to ${formatWriteRevisionAndTime(newest)}, which this restore leaves out`;
 }

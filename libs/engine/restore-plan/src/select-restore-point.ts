@@ -132,10 +132,10 @@ export async function selectRestorePoint(
   const notes =
     resolvedPoint?.at === undefined || time === undefined
       ? []
-      : [describeRevisionAtTime(time, resolvedPoint.at)];
+      : [describeRevisionAtTime(time, resolvedPoint.at, isLatest)];
 
   let newestOmittedWrite: NewestWrite | undefined;
-  if (request.ignoresNewerWrites !== true && time !== 'now') {
+  if (request.ignoresNewerWrites !== true && !(isLatest && time === 'now')) {
     newestOmittedWrite = isPointInTime ? undefined : await findNewestWriteAfterSnapshot(baseSnapshot, signal);
     if (newestOmittedWrite !== undefined)
       warnings.push(describeNewerWrites(newestOmittedWrite, request.isCommandLine));
@@ -147,7 +147,7 @@ export async function selectRestorePoint(
         newestWrite.revision > (newestOmittedWrite?.revision ?? revision ?? baseSnapshot.summary.revision)
       ) {
         newestOmittedWrite = newestWrite;
-        notes.push(describeOmittedWrites(newestWrite));
+        (time === 'now' ? warnings : notes).push(describeOmittedWrites(newestWrite));
       }
     }
   }
