@@ -1,6 +1,7 @@
 import { cpSync, globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { allCommands, listEnvVariableNames } from '@etcd-kloset/cli/testing';
 import { needs, run } from '@etcd-kloset/testing';
 import { parseAllDocuments } from 'yaml';
 import { findCommands } from './support/commands.ts';
@@ -17,8 +18,9 @@ const ON_HOSTS = ['kubeadm', 'k3s', 'rke2'];
 const units = 'apps/cli/archive/systemd';
 const service = parseUnit(text(units, 'etcd-backup.service'));
 
-/** All released flags and variables, including hidden aliases. */
-const known = text('test/released/command-line.txt').split('\n');
+const backupVariables = Object.entries(allCommands.find(({ name }) => name === 'backup')!.options).flatMap(
+  ([key, option]) => listEnvVariableNames(key, option),
+);
 
 describe('the page of a distribution', () => {
   it('exists for each distribution and is linked from the index', () => {
@@ -66,7 +68,7 @@ describe('the setup by hand', () => {
   it('sets only variables that `backup` accepts', () => {
     const variables = readEnvironmentFile();
     expect(variables['ETCD_KLOSET_ATTACH_PRESET']).toBe('kubeadm');
-    for (const variable of Object.keys(variables)) expect(known).toContain(`backup ${variable}=`);
+    for (const variable of Object.keys(variables)) expect(backupVariables).toContain(variable);
   });
 
   it('copies every unit of the archive that it enables', () => {
@@ -103,7 +105,7 @@ describe('the units in the archive', () => {
     );
     expect([environmentFile]).toEqual(service['Service']?.['EnvironmentFile']);
     for (const variable of Object.keys(options).filter((name) => !name.startsWith('AWS_')))
-      expect(known).toContain(`backup ${variable}=`);
+      expect(backupVariables).toContain(variable);
   });
 
   needs({ program: 'systemd-analyze' }).it('pass systemd-analyze', async () => {
@@ -135,7 +137,7 @@ describe.each(['openshift', 'kubeadm-cronjob'])('the CronJob in %s.yaml', (name)
   it('sets only variables that `backup` accepts, and mounts the files that they name', () => {
     const mounts = container.volumeMounts!.map(({ mountPath }) => mountPath);
     for (const { name, value } of container.env!) {
-      if (!name.startsWith('AWS_')) expect(known).toContain(`backup ${name}=`);
+      if (!name.startsWith('AWS_')) expect(backupVariables).toContain(name);
       if (value!.startsWith('/'))
         expect(mounts.some((mount) => `${mount}/`.startsWith(`${value}/`) || value!.startsWith(mount))).toBe(
           true,

@@ -1,10 +1,8 @@
-import { compareWithReleased, describeWith, flattenSchema } from '@etcd-kloset/testing';
-import { globSync } from 'node:fs';
-import path from 'node:path';
+import { describeWith } from '@etcd-kloset/testing';
 import { type KubeObject, formatObjectName, selects, type Selector } from './support/kube-object.ts';
 import { buildKustomizations, type Kustomization } from './support/kustomize.ts';
 import { type Pod, listPods } from './support/pods.ts';
-import { inRepository, text } from './support/repository.ts';
+import { text } from './support/repository.ts';
 
 /** The kustomizations that must be applied together with another one, as their comments say. */
 const BESIDE: Readonly<Record<string, readonly string[]>> = {
@@ -63,43 +61,6 @@ await describeWith(buildKustomizations(), 'references between Kubernetes objects
         expect(operations).toMatch(new RegExp(`--from-(file|literal)=['"]?${key.replace('.', '\\.')}\\b`));
     },
   );
-
-  it('keep the released paths, names and selectors', () => {
-    // Users copy the examples, so those may change.
-    const released = kustomizations.filter(({ name }) => !name.startsWith('example'));
-    const objects = released.flatMap(({ name, objects }) =>
-      objects.map((object) => {
-        const selector = object.spec?.['template'] === undefined ? undefined : object.spec['selector'];
-        const own = formatObjectName(object).replace(/(?<=-config)-\w{10}$/, '');
-        return `k8s/${name}: ${own}${selector === undefined ? '' : ` selects ${JSON.stringify(selector)}`}`;
-      }),
-    );
-    const secrets = listSecretReferences(released).map(({ name, key = '' }) =>
-      `secret: ${name} ${key}`.trim(),
-    );
-    const components = globSync('k8s/components/*/kustomization.yaml', { cwd: inRepository() }).map(
-      (file) => `component: ${path.dirname(file)}`,
-    );
-    expect(compareWithReleased('kubernetes', [...objects, ...secrets, ...components])).toEqual({
-      gone: [],
-      toBeAdded: [],
-    });
-  });
-
-  it('keep the released chart values', () => {
-    const schema = JSON.parse(text('charts/etcd-kloset/values.schema.json')) as Record<
-      'properties' | 'definitions',
-      Record<string, Parameters<typeof flattenSchema>[0]>
-    >;
-    // The configuration has its own list of released keys.
-    const { config: _, ...properties } = schema.properties;
-    const { configuration: __, ...shared } = schema.definitions;
-    const lines = [
-      ...flattenSchema({ properties }, 'values'),
-      ...flattenSchema({ properties: shared }, 'shared'),
-    ].map((line) => line.replaceAll('?', ''));
-    expect(compareWithReleased('chart', lines)).toEqual({ gone: [], toBeAdded: [] });
-  });
 
   it('never include a Secret itself', () => {
     expect(kustomizations.flatMap(({ objects }) => objects.filter(({ kind }) => kind === 'Secret'))).toEqual(

@@ -80,21 +80,6 @@ function mergeObjectIntoShape(shape: JsonShape, type: ts.Type, checker: ts.TypeC
   for (const [name, field] of fields) field.isOptional ||= !requiredFieldNames.has(name);
 }
 
-/** Lists the path of every field, such as `.rows.total` or `.clusters[].cluster`. */
-export function listFieldPaths(
-  { fields, items: arrayItemShape, values: recordValueShape }: JsonShape,
-  pathPrefix = '',
-): string[] {
-  return [
-    ...[...(fields ?? [])].flatMap(([name, { shape }]) => [
-      `${pathPrefix}.${name}`,
-      ...listFieldPaths(shape, `${pathPrefix}.${name}`),
-    ]),
-    ...(arrayItemShape === undefined ? [] : listFieldPaths(arrayItemShape, `${pathPrefix}[]`)),
-    ...(recordValueShape === undefined ? [] : listFieldPaths(recordValueShape, `${pathPrefix}.*`)),
-  ];
-}
-
 /** Formats a shape as a TypeScript type. Everything is sorted, so that reordering the code does not change it. */
 export function formatShape(shape: JsonShape): string {
   return formatUnionMembers(shape).join(' | ') || 'never';

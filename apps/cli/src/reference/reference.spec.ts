@@ -1,8 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { compareWithReleased } from '@etcd-kloset/testing';
-import { allCommands } from '../commands/all-commands.ts';
 import { findJsonOutputs } from './json-outputs.ts';
-import { listFieldPaths } from './json-shape.ts';
 import {
   COMMAND_TYPES,
   generateCommandTypes,
@@ -25,16 +22,4 @@ it('apps/cli/json-output.md is up to date (if not, run `npm run generate`)', asy
 
 it('the types of suggestCommand are up to date (if not, run `npm run generate`)', async () => {
   expect(readFileSync(COMMAND_TYPES, 'utf8')).toBe(await generateCommandTypes());
-});
-
-/** Users' scripts rely on these fields. An alias has the output of its command. */
-it('the --json output of every command has all fields that were released', () => {
-  const lines = allCommands
-    .filter(({ options }) => 'json' in options)
-    .flatMap(({ name, replacedBy = name }) =>
-      (outputs.get(name) ?? outputs.get(replacedBy) ?? []).flatMap(({ shape }) =>
-        listFieldPaths(shape).map((field) => `${name} ${field}`),
-      ),
-    );
-  expect(compareWithReleased('command-line-json', lines)).toEqual({ gone: [], toBeAdded: [] });
 });

@@ -4,12 +4,12 @@ import { type Command } from 'commander';
 import { requireValidDestinationOptions } from '../actions/restore-option-conflicts.ts';
 import { allCommands, commandGroups } from '../commands/all-commands.ts';
 import { type CommandDefinition } from '../commands/command.ts';
-import { type Options } from '../options/option.ts';
+import { listEnvVariableNames, type Options } from '../options/option.ts';
 import { listBooleanFlags, normalizeBooleanFlags, resolveOptions } from '../options/resolve-options.ts';
 import { buildProgram, CommanderError, isHelpOrVersion } from '../program.ts';
 import { requireCompatibleOptions } from '../actions/recover-option-conflicts.ts';
 
-export { allCommands };
+export { allCommands, listEnvVariableNames };
 
 export interface PrintedCommand {
   /** The words after the program's name, as a shell would pass them. */

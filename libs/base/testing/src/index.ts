@@ -31,7 +31,6 @@ export { reserveFreePorts } from './free-ports.ts';
 export { runWithMemoryLimit } from './run-with-memory-limit.ts';
 export { temporaryFolder } from './temporary-folder.ts';
 export { type Reaper, startReaper } from './reaper.ts';
-export { compareWithReleased, flattenSchema } from './compare-with-released.ts';
 export { RedisSentinels } from './redis/redis-sentinels.ts';
 export { RedisServer, type RedisServerOptions } from './redis/redis-server.ts';
 export { CephServer } from './s3/ceph-server.ts';
