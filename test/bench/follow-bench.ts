@@ -7,7 +7,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { lastRuns } from '@etcd-kloset/jobs';
+import { lastRuns } from '@etcd-kloset/jobs/internal';
 import { EtcdCluster, fillEtcdWithKubeObjects, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
 import { TestSystem } from '../e2e/support/services/test-system.ts';

@@ -1,6 +1,6 @@
 import { rename } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type CloudEvent, type EventData, keys, lastRuns } from '@etcd-kloset/jobs';
+import { type CloudEvent, type EventData, keys, lastRuns } from '@etcd-kloset/jobs/internal';
 import { clusterByName, listSnapshots, type SnapshotSummary, readTimelines } from '@etcd-kloset/kloset';
 import { listRestoreRanges } from '@etcd-kloset/catalog';
 import { deriveSnapshotAtRevision, openSnapshot, computeExpectedHashKV } from '@etcd-kloset/restore';

@@ -3,8 +3,7 @@
  * the one before. Between the join and the disaster, the test only reads from the services.
  */
 import { type components } from '@etcd-kloset/client';
-import { bracedPrefix } from '@etcd-kloset/jobs';
-import { keys } from '@etcd-kloset/jobs/internal';
+import { bracedPrefix, keys } from '@etcd-kloset/jobs/internal';
 import { type ConfigurationInput } from '@etcd-kloset/platform';
 import { MINUTE_MS } from '@etcd-kloset/timing';
 import { readPrintedValues } from '../shipping/support/manual-values.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { backupsQueue, openQueue } from '@etcd-kloset/jobs';
+import { backupsQueue, openQueue } from '@etcd-kloset/jobs/internal';
 import { type ServiceName } from '@etcd-kloset/platform';
 import { EtcdCluster, needs, requireRedis } from '@etcd-kloset/testing';
 import { runJson } from '../e2e/support/command.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { assertRedisPolicy, connectRedis } from '@etcd-kloset/jobs';
+import { assertRedisPolicy, connectRedis } from '@etcd-kloset/jobs/internal';
 import { buildConfigurationFromObject } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
 import { text } from './support/repository.ts';

@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bodyOf } from '@etcd-kloset/client';
-import { connectRedis, drillsQueue, lastRuns, openQueue } from '@etcd-kloset/jobs';
+import { connectRedis, drillsQueue, lastRuns, openQueue } from '@etcd-kloset/jobs/internal';
 import { type ConfigurationInput, type ServiceName } from '@etcd-kloset/platform';
 import {
   describeWith,

@@ -9,7 +9,7 @@ import {
   type RedisHandle,
   REQUESTS_QUEUE,
   Staging,
-} from '@etcd-kloset/jobs';
+} from '@etcd-kloset/jobs/internal';
 import { runJson } from '../../e2e/support/command.ts';
 import { storeArguments } from '../../e2e/support/services/test-store.ts';
 import { type TestSystem } from '../../e2e/support/services/test-system.ts';

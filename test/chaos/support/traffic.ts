@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isJobsError, type RedisHandle, requestBackup, waitForBackup } from '@etcd-kloset/jobs';
+import { isJobsError, type RedisHandle, requestBackup, waitForBackup } from '@etcd-kloset/jobs/internal';
 import { type EtcdClient } from '@etcd-kloset/testing';
 import { requestWithFailover, type JobAnswer, type Replicas } from './request-with-failover.ts';
 import { type Accepted, Follower, type Ledger } from './ledger.ts';

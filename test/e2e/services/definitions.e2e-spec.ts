@@ -13,7 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { bodyOf } from '@etcd-kloset/client';
-import { keys } from '@etcd-kloset/jobs';
+import { keys } from '@etcd-kloset/jobs/internal';
 import {
   clusterByName,
   openCredentialFile,

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { keys, readEvents } from '@etcd-kloset/jobs';
+import { keys, readEvents } from '@etcd-kloset/jobs/internal';
 import { describeWith, provideTool, requireEtcd, run, temporaryFolder } from '@etcd-kloset/testing';
 import { Queue } from 'bullmq';
 import { inRepository, text } from '../../shipping/support/repository.ts';

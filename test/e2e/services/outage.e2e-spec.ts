@@ -3,7 +3,7 @@ import { globSync, rmSync, writeFileSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { keys, Staging } from '@etcd-kloset/jobs';
+import { keys, Staging } from '@etcd-kloset/jobs/internal';
 import {
   describeWith,
   EtcdCluster,

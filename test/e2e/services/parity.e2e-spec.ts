@@ -1,7 +1,7 @@
 /* The CLI and the API give the same answers, for a cluster that the services back up and for one that backs itself up. */
 import { renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { type CloudEvent, keys } from '@etcd-kloset/jobs';
+import { type CloudEvent, keys } from '@etcd-kloset/jobs/internal';
 import { describePolicy, type ProtectionPolicy } from '@etcd-kloset/kloset';
 import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { Installation, WORKERS } from '../support/monitoring/installation.ts';

@@ -10,7 +10,7 @@ import {
   readEvents,
   requestBackup,
   waitForBackup,
-} from '@etcd-kloset/jobs';
+} from '@etcd-kloset/jobs/internal';
 import {
   simulateHourOfKubeActivity,
   describeWith,

@@ -1,7 +1,7 @@
 /* The central services know these clusters only from the store. One has a host's units, and one its own services. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { type CloudEvent, keys, requestBackup } from '@etcd-kloset/jobs';
+import { type CloudEvent, keys, requestBackup } from '@etcd-kloset/jobs/internal';
 import { describeWith, EtcdCluster, requireEtcd, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
 import { runCommand, runJson } from '../support/command.ts';

@@ -3,7 +3,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { backUp, bodyOf } from '@etcd-kloset/client';
-import { type CloudEvent, connectRedis, keys, requestBackup, waitForBackup } from '@etcd-kloset/jobs';
+import {
+  type CloudEvent,
+  connectRedis,
+  keys,
+  requestBackup,
+  waitForBackup,
+} from '@etcd-kloset/jobs/internal';
 import {
   describeWith,
   EtcdCluster,

@@ -9,7 +9,7 @@ import {
   putsQueue,
   readEvents,
   requestCancel,
-} from '@etcd-kloset/jobs';
+} from '@etcd-kloset/jobs/internal';
 import { openStore, readCredentialRing } from '@etcd-kloset/kloset';
 import { openSnapshot } from '@etcd-kloset/restore';
 import { type ServiceName } from '@etcd-kloset/platform';

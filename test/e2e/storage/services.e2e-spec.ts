@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type BackupResult, type CloudEvent, keys, parseEvent } from '@etcd-kloset/jobs';
+import { type BackupResult, type CloudEvent, keys, parseEvent } from '@etcd-kloset/jobs/internal';
 import {
   AzuriteServer,
   describeWith,

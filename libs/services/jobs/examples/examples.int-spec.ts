@@ -9,7 +9,7 @@ import {
   makeEvent,
   type RedisHandle,
   signatureHeader,
-} from '@etcd-kloset/jobs';
+} from '@etcd-kloset/jobs/internal';
 import { resolveTestProgram, describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { JobsError } from '../src/errors.ts';
 import { EVENT_TYPES, RESULT, SAMPLES } from '../src/spec-support/sample-events.ts';

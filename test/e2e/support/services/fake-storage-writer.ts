@@ -6,7 +6,7 @@ import {
   Staging,
   STORE_OUTAGE_MS,
   type StoredChunk,
-} from '@etcd-kloset/jobs';
+} from '@etcd-kloset/jobs/internal';
 import { chunkName } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { type TestSystem } from './test-system.ts';

@@ -1,4 +1,4 @@
-import { openQueue, type RedisHandle } from '@etcd-kloset/jobs';
+import { openQueue, type RedisHandle } from '@etcd-kloset/jobs/internal';
 
 /**
  * Makes the schedules of these clusters due now, by queueing the job that the first release used for a due

@@ -68,15 +68,14 @@ describe('docs/reference/events.md', () => {
 });
 
 describe('the README of jobs', () => {
-  it('names only functions and folders that exist', async () => {
+  it('names exactly the published values, and the folders that exist', async () => {
     const there = (await import('../index.ts')) as Record<string, unknown>;
     const [functions, folders] = [...readme.matchAll(/^\| -+ \| -+ \|\n((?:\|.*\n)+)/gm)].map(([, table]) =>
       table!
         .split('\n')
         .flatMap((row) => [...(row.split('|')[1] ?? '').matchAll(/`([^`]+)`/g)].map(([, name]) => name!)),
     );
-    expect(functions!.length).toBeGreaterThan(5);
-    for (const name of functions!) expect(typeof there[name]).toBe('function');
+    expect(Object.keys(there).sort()).toEqual([...functions!, 'eventSchemas', 'JobsError'].sort());
     const source = readdirSync(path.join(root, 'libs/services/jobs/src'), { withFileTypes: true });
     const actual = source.filter((entry) => entry.isDirectory() && entry.name !== 'spec-support');
     expect([...folders!].sort()).toEqual(actual.map(({ name }) => `${name}/`).sort());

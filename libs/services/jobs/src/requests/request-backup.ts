@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { withTimeout } from '@etcd-kloset/timing';
-import { Queue } from 'bullmq';
 import { JobsError } from '../errors.ts';
 import { type JobQueue, openQueue } from '../queues/open-queue.ts';
 import { REQUESTS_QUEUE } from '../queues/queue-names.ts';
@@ -34,7 +33,7 @@ const REQUEST_TIMEOUT_MS = 5000;
  * backup.
  */
 export async function requestBackup(
-  redis: RedisHandle | RequestsQueue,
+  redis: RedisHandle,
   options: BackupRequest,
 ): Promise<{ readonly request: string }> {
   const { cluster, labels, keepForSeconds, requestedBy, request: requestId = randomUUID() } = options;
@@ -47,7 +46,7 @@ export async function requestBackup(
     keepForSeconds,
     requestedBy,
   } as const;
-  const queue = isRequestsQueue(redis) ? redis : openQueue(redis, REQUESTS_QUEUE);
+  const queue = openQueue(redis, REQUESTS_QUEUE);
   try {
     await waitUntilQueued(
       orRedisError(
@@ -58,12 +57,8 @@ export async function requestBackup(
     return { request: requestId };
   } finally {
     // Closing the temporary queue leaves the handle's connection open.
-    if (queue !== redis) void queue.close().catch(() => undefined);
+    void queue.close().catch(() => undefined);
   }
-}
-
-function isRequestsQueue(redis: RedisHandle | RequestsQueue): redis is RequestsQueue {
-  return redis instanceof Queue;
 }
 
 async function waitUntilQueued(pendingAdd: Promise<unknown>, requestId: string): Promise<void> {

@@ -1,4 +1,4 @@
-import { type BackupJob } from '@etcd-kloset/jobs';
+import { type BackupJob } from '@etcd-kloset/jobs/internal';
 import { DEFAULT_KEEP_FOR_MS } from '@etcd-kloset/kloset';
 
 /**
