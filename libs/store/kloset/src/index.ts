@@ -289,6 +289,13 @@ export { readSegment, readSegmentChunk, readChunksOfSegments } from './change-lo
 export { renewRootCopyAndIdleFlags, renewRootCopyIfDue, removeKeyFiles } from './open/root-file-copies.ts';
 export { findNewestSnapshot } from './snapshots/find-newest-snapshot.ts';
 export {
+  DoubtfulBackupError,
+  isVerifiedOrWaived,
+  judgeBackup,
+  listOutvotedMembers,
+  PROOF_WAIVED_REASON,
+} from './snapshots/judge-backup.ts';
+export {
   hasHostFilePart,
   hasHostFiles,
   type HostFilePart,
