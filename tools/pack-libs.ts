@@ -86,7 +86,9 @@ function assemblePackage(lib: string, compiled: string, folder: string): void {
   const bundled = listWorkspaceDependencies(lib);
   for (const each of bundled)
     assemblePackage(each, compiled, path.join(folder, 'node_modules', WORKSPACE_SCOPE + each));
-  const versions = Object.entries(dependencies).map(([dependency, range]) => [
+  // npm installs no dependencies for a bundled library, so the package declares those of `errors`, which every import loads.
+  const inherited = bundled.includes('errors') ? readManifest('errors').dependencies : {};
+  const versions = Object.entries({ ...inherited, ...dependencies }).map(([dependency, range]) => [
     dependency,
     dependency.startsWith(WORKSPACE_SCOPE)
       ? readManifest(dependency.slice(WORKSPACE_SCOPE.length)).version

@@ -25,7 +25,7 @@ export async function readEncryptionConfig(file: string): Promise<string> {
       cause,
     });
   });
-  const text = decodeText(bytes) ?? '';
+  const text = decodeText(bytes);
   try {
     createDecryptor([text]);
   } catch (error) {

@@ -144,7 +144,7 @@ function requireValidThawOptions({ options, sourceOf }: ThawInvocation): void {
 async function loadPrices(file: string | undefined, url: string): Promise<PriceList | undefined> {
   return file === undefined
     ? getDefaultPriceList(url)
-    : parsePriceList(decodeText(await readFile(file)) ?? '');
+    : parsePriceList(decodeText(await readFile(file)), file);
 }
 
 /**

@@ -13,14 +13,6 @@ interface PemFieldProps {
   readonly onRemove: () => void;
 }
 
-/**
- * Also accepts UTF-16, in which Windows may save text files. A binary file is shown as it is, and the API then says
- * that it is not PEM.
- */
-function decodeFile(bytes: Uint8Array): string {
-  return decodeText(bytes) ?? new TextDecoder().decode(bytes);
-}
-
 /** A certificate or a private key, pasted or uploaded. */
 export function PemField({
   label,
@@ -47,7 +39,7 @@ export function PemField({
       <Group gap="xs">
         <FileButton
           onChange={(file) =>
-            void file?.arrayBuffer().then((bytes) => onChange(decodeFile(new Uint8Array(bytes))))
+            void file?.arrayBuffer().then((bytes) => onChange(decodeText(new Uint8Array(bytes))))
           }
         >
           {(props) => (

@@ -1,4 +1,4 @@
-import { decodeText } from '@etcd-kloset/errors';
+import { decodeText, decodeTextStrictly } from '@etcd-kloset/errors';
 import { type JsonObject, toManifest, toYaml } from '@etcd-kloset/kubernetes';
 import { type CredentialField, MAX_ATTACHMENT_BYTES } from '@etcd-kloset/platform';
 import { type KubeClient } from '../kube/kube-client.ts';
@@ -41,11 +41,19 @@ export async function readCredentials(
         'SecretMissing',
         `The key ${key} of the Secret ${secretName} is missing or empty.`,
       );
-    const text = decodeText(bytes) ?? bytes.toString('latin1');
-    // As with a password file, the password is the first line.
-    credentials[field as keyof TargetCredentials] = field === 'password' ? text.split(/[\r\n]/, 1)[0]! : text;
+    credentials[field as keyof TargetCredentials] =
+      field === 'password' ? decodePassword(bytes, secretName, key) : decodeText(bytes);
   }
   return credentials;
+}
+
+/** As with a password file, the password is the first line. */
+function decodePassword(bytes: Uint8Array, secretName: string, key: string): string {
+  try {
+    return decodeTextStrictly(bytes).split(/[\r\n]/, 1)[0]!;
+  } catch {
+    throw new TargetProblem('SecretMissing', `The key ${key} of the Secret ${secretName} is not UTF-8 text.`);
+  }
 }
 
 /** @throws TargetProblem `SecretMissing` unless the Secret is optional, `NoRoom`; ControllerError */

@@ -3,13 +3,8 @@
 export { KlosetError, isKlosetError, type ErrorContext, type KlosetErrorOptions } from './kloset-error.ts';
 export { describeError } from './describe-error.ts';
 export { needsNewerKey } from './needs-newer-key.ts';
-export {
-  decodeText,
-  type DecodeOptions,
-  detectEncoding,
-  findPasteMistakes,
-  withoutLineEnding,
-} from './decode-text.ts';
+export { decodeText, decodeTextStrictly } from './decode-text.ts';
+export { findPasteMistakes, withoutLineEnding } from './pasted-secrets.ts';
 export { normalizePem } from './normalize-pem.ts';
 export { escapeForTerminal } from './escape-control-characters.ts';
 export { suggestClosestName } from './suggest-closest-name.ts';

@@ -61,7 +61,7 @@ export function readCaFile({ setting: settingName, file }: CaFile): readonly str
   }
   const cachedFile = parsedFiles.get(file);
   if (cachedFile?.bytes.equals(bytes) === true) return cachedFile.certificates;
-  const pemBlocks = findPemCertificates(decodeText(bytes) ?? bytes.toString('latin1'));
+  const pemBlocks = findPemCertificates(decodeText(bytes));
   try {
     const certificates = (pemBlocks.length > 0 ? pemBlocks : [bytes]).flatMap(validateAndConvertToPem);
     parsedFiles.set(file, { bytes, certificates });

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { detectEncoding, PROGRAM } from '@etcd-kloset/errors';
+import { decodeText, PROGRAM } from '@etcd-kloset/errors';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import {
   type InitialCluster,
@@ -145,8 +145,7 @@ export function serializePlan(plan: RecoveryPlan): string {
  * @throws RecoverError `recover.bad-plan`, `recover.other-plan`
  */
 export async function readPlan(file: string, expectedStoreId?: string): Promise<RecoveryPlan> {
-  const bytes = await readFile(file);
-  const plan = parsePlan(new TextDecoder(detectEncoding(bytes)).decode(bytes), file);
+  const plan = parsePlan(decodeText(await readFile(file)), file);
   if (expectedStoreId !== undefined && plan.store !== expectedStoreId) {
     throw new RecoverError(
       'recover.other-plan',

@@ -1,6 +1,6 @@
 /* Gives the hosts their own access to the stores. */
 import { readFile } from 'node:fs/promises';
-import { UsageError } from '@etcd-kloset/errors';
+import { decodeText, UsageError } from '@etcd-kloset/errors';
 import { CONFIG_FILES, CONFIG_FOLDER } from '@etcd-kloset/hosts';
 import { readSecretFile } from '@etcd-kloset/kloset';
 import {
@@ -234,7 +234,7 @@ async function copyForHosts({ environment }: Session, given: string, filePrefix:
   const parameters: AddressParameter[] = [];
   for (const [name, value] of listParameters(toSavedAddress(address))) {
     const fileName = `${filePrefix}${name}-${Object.keys(files).length + 1}`;
-    if (isFileParameter(name)) files[fileName] = await readFile(value, 'utf8');
+    if (isFileParameter(name)) files[fileName] = decodeText(await readFile(value));
     parameters.push([name, fileName in files ? `${CONFIG_FOLDER}/${fileName}` : value]);
   }
   return {

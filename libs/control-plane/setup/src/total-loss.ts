@@ -95,7 +95,7 @@ async function checkEncryptionKeys(
   const remedy =
     'Keep your own copy of these keys, or of the KMS plugin and its access, outside the cluster.';
   let check = toCheck(ENCRYPTION_KEYS, false, remedy);
-  for (const config of files.flatMap(({ bytes }) => findEncryptionConfigs(decodeText(bytes) ?? ''))) {
+  for (const config of files.flatMap(({ bytes }) => findEncryptionConfigs(decodeText(bytes)))) {
     const problems = await listSecretReadProblems(snapshot, config, signal);
     if (problems.length === 0) return toCheck(ENCRYPTION_KEYS, true, remedy);
     check = {

@@ -8,7 +8,7 @@ describe('an environment file', () => {
     ["A='$literal \\n'", '$literal \\n'],
     ['A="say \\"hi\\" \\n"', 'say "hi" \\n'],
     ['A=one\\\ntwo', 'onetwo'],
-    ['\ufeffA=saved on Windows\r\n', 'saved on Windows'],
+    ['A=saved on Windows\r\n', 'saved on Windows'],
     ['A=first\n#A=comment\n;A=comment\nA=last # not a comment', 'last # not a comment'],
   ])('reads %j as systemd does', (text, value) => {
     expect(parseEnvironmentFile(text)).toEqual({ A: value });

@@ -10,7 +10,7 @@ export function parseEnvironmentFile(text: string): Variables {
   const unescape = (_escape: string, character: string): string => (character === '\n' ? '' : character);
   return Object.fromEntries(
     Array.from(
-      stripBomAndNormalizeNewlines(text).matchAll(ASSIGNMENT),
+      normalizeNewlines(text).matchAll(ASSIGNMENT),
       ([, name, singleQuoted = '', doubleQuoted = '', unquoted]) => [
         name!,
         singleQuoted +
@@ -32,7 +32,7 @@ export function parseExportedVariables(text: string): Variables {
 
 /** Returns the numbers of the lines that are neither assignments, comments nor empty. */
 export function listUnreadableLines(text: string): number[] {
-  return stripBomAndNormalizeNewlines(text)
+  return normalizeNewlines(text)
     .replace(ASSIGNMENT, (assignment) => assignment.replace(/[^\n]/g, ''))
     .split('\n')
     .flatMap((line, index) => (/^\s*([#;]|$)/.test(line) ? [] : index + 1));
@@ -46,7 +46,7 @@ export function updateEnvironmentFile(
   const currentVariables = parseEnvironmentFile(text);
   const formatLine = (name: string): string =>
     changes[name] === undefined ? '' : `${name}=${quoteValue(changes[name])}\n`;
-  const editedText = stripBomAndNormalizeNewlines(text).replace(ASSIGNMENT, (line, name: string) =>
+  const editedText = normalizeNewlines(text).replace(ASSIGNMENT, (line, name: string) =>
     name in changes && changes[name] !== currentVariables[name] ? formatLine(name) : line,
   );
   const addedNames = Object.keys(changes).filter((name) => !(name in currentVariables));
@@ -58,6 +58,6 @@ function quoteValue(value: string): string {
   return /^[\w@%+=:,./-]*$/.test(value) ? value : `"${value.replace(/["\\`$]/g, '\\$&')}"`;
 }
 
-function stripBomAndNormalizeNewlines(text: string): string {
-  return text.replace(/^\ufeff/, '').replace(/\r\n?/g, '\n');
+function normalizeNewlines(text: string): string {
+  return text.replace(/\r\n?/g, '\n');
 }

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { UsageError } from '@etcd-kloset/errors';
+import { decodeText, UsageError } from '@etcd-kloset/errors';
 import { parseEnvironmentFile, type Variables } from './environment-file.ts';
 
 export const CONFIG_FOLDER = '/etc/etcd-kloset';
@@ -69,7 +69,7 @@ export async function readHostVariables(environment: Partial<Variables>): Promis
 
 /** @returns undefined if there is no such file */
 export function readOptionalFile(file: string): Promise<string | undefined> {
-  return readFile(file, 'utf8').catch((error: unknown) => {
+  return readFile(file).then(decodeText, (error: unknown) => {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   });

@@ -1,7 +1,7 @@
 import { lstatSync, readlinkSync } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { detectEncoding } from '@etcd-kloset/errors';
+import { decodeText } from '@etcd-kloset/errors';
 import { HostError } from './errors.ts';
 
 /** The location of a host's file system. */
@@ -73,8 +73,7 @@ function readSymlinkTarget(file: string): string | undefined {
 const MAX_BYTES = 16 * 1024 * 1024;
 
 /**
- * Reads a text file of the host, or returns undefined if it is missing. Accepts UTF-8 and UTF-16, with or
- * without a byte-order mark, and any line endings.
+ * Reads a text file of the host, or returns undefined if it is missing. It accepts any line endings.
  *
  * @throws HostError `host.unreadable`
  */
@@ -85,9 +84,7 @@ export async function readHostText(files: HostFiles, hostPath: string): Promise<
     // Reading a pipe or a device could block.
     if (!stats.isFile()) return undefined;
     if (stats.size > MAX_BYTES) throw tooLargeError(hostPath);
-    const bytes = await readFile(localPath);
-    // The decoder removes the byte-order mark.
-    return new TextDecoder(detectEncoding(bytes)).decode(bytes).replace(/\r\n?/g, '\n');
+    return decodeText(await readFile(localPath)).replace(/\r\n?/g, '\n');
   } catch (error) {
     if (error instanceof HostError) throw error;
     rethrowUnlessMissing(error, hostPath);

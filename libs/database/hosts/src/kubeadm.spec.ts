@@ -90,20 +90,24 @@ describe('detectEtcdMember on a kubeadm host', () => {
     }
   });
 
-  it('reads a manifest in any encoding and with any line endings', async () => {
+  it('reads a manifest in UTF-8 or UTF-16, and with any line endings', async () => {
     const windows = KUBEADM_ETCD.replaceAll('\n', '\r\n');
     const saved = {
       'with carriage returns': windows,
       'with a byte-order mark': `\uFEFF${KUBEADM_ETCD}`,
       'in UTF-16': Buffer.from(`\uFEFF${windows}`, 'utf16le'),
       'in big-endian UTF-16': Buffer.from(`\uFEFF${KUBEADM_ETCD}`, 'utf16le').swap16(),
-      'in UTF-16 without a mark': Buffer.from(KUBEADM_ETCD, 'utf16le'),
       'after another document': `# ours\n---\nkind: ConfigMap\n---\n${KUBEADM_ETCD}---\n`,
     };
     for (const [how, manifest] of Object.entries(saved)) {
       const { member } = await found(withEtcd(manifest));
       expect([how, member?.name]).toEqual([how, 'node-1']);
     }
+  });
+
+  it('skips a manifest in UTF-16 without a byte-order mark, like any file that is not YAML', async () => {
+    const { member } = await found(withEtcd(Buffer.from(KUBEADM_ETCD, 'utf16le')));
+    expect(member).toBeUndefined();
   });
 
   it('reads a manifest in JSON', async () => {

@@ -1,5 +1,6 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { decodeText } from '@etcd-kloset/errors';
 import { type HostFiles } from './host-files.ts';
 
 interface HostProcess {
@@ -72,7 +73,7 @@ export async function findProcessesStartedFrom(
   manifests: readonly string[],
 ): Promise<NamedProcess[]> {
   const manifestTexts = (
-    await Promise.all(manifests.map((file) => readFile(file, 'utf8').catch(() => '')))
+    await Promise.all(manifests.map((file) => readFile(file).then(decodeText, () => '')))
   ).filter((text) => text !== '');
   if (manifestTexts.length === 0) return [];
   return findProcesses(files, async ({ folder: procFolder }) => {

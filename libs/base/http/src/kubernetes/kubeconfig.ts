@@ -1,6 +1,7 @@
 /* Reads kubeconfigs by the rules of kubectl, which validates only the chosen context. */
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { decodeText } from '@etcd-kloset/errors';
 import { parseAllDocuments } from 'yaml';
 import { type Environment } from '../proxy-settings.ts';
 
@@ -148,7 +149,7 @@ function readKubeconfig(file: string, createError: KubeErrorFactory): Kubeconfig
   };
   let text = '';
   try {
-    text = readFileSync(file, 'utf8');
+    text = decodeText(readFileSync(file));
   } catch (cause) {
     fail('cannot be read', cause);
   }
@@ -183,6 +184,6 @@ export function findInClusterTarget(environment: Environment): KubeTarget | unde
 
 /** Reads a setting that a kubeconfig gives either as Base64 or as a file. */
 export function readDataOrFile(data: string | undefined, file: string | undefined): string | undefined {
-  if (data !== undefined) return Buffer.from(data, 'base64').toString();
-  return file === undefined ? undefined : readFileSync(file, 'utf8');
+  if (data !== undefined) return decodeText(Buffer.from(data, 'base64'));
+  return file === undefined ? undefined : decodeText(readFileSync(file));
 }

@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { type Duplex } from 'node:stream';
 import tls, { type PeerCertificate } from 'node:tls';
+import { decodeText } from '@etcd-kloset/errors';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import { type EtcdTls } from './connection-settings.ts';
 import { type EndpointAddress, hostWithoutZone } from './endpoint-address.ts';
@@ -50,7 +51,7 @@ export async function diagnoseDialFailure(
 /** Returns when the client certificate becomes valid, or undefined if there is none or it is unreadable. */
 async function readClientCertNotBefore({ cert, certFile }: EtcdTls): Promise<Date | undefined> {
   try {
-    const pem = certFile === undefined ? cert : await readFile(certFile);
+    const pem = certFile === undefined ? cert : decodeText(await readFile(certFile));
     return pem === undefined ? undefined : new X509Certificate(pem).validFromDate;
   } catch {
     return undefined;

@@ -59,9 +59,7 @@ export async function readClientCertificateExpiry({ certFile, cert }: EtcdTls = 
 async function readPem(file: string, kind: 'CERTIFICATE' | 'PRIVATE KEY'): Promise<string> {
   let content: string;
   try {
-    const bytes = await readFile(file);
-    // Comments around the PEM block may be in any encoding.
-    content = normalizePem(decodeText(bytes) ?? bytes.toString('latin1'));
+    content = normalizePem(decodeText(await readFile(file)));
   } catch (cause) {
     throw new EtcdError('etcd.file', `The file ${file} cannot be read: ${getMessage(cause)}.`, {
       advice: 'Check the path and its permissions.',

@@ -35,7 +35,7 @@ export async function createValueDecryptor(
     mayHaveEncryptionConfig(summary) && summary.attachments.some(({ sha256 }) => !readDigests.has(sha256));
   const addConfigs = async (snapshot: OpenedSnapshot): Promise<void> => {
     for (const { bytes } of await readAttachments(snapshot, signal))
-      for (const text of findEncryptionConfigs(decodeText(bytes) ?? '')) configTexts.add(text);
+      for (const text of findEncryptionConfigs(decodeText(bytes))) configTexts.add(text);
     for (const { sha256 } of snapshot.summary.attachments) readDigests.add(sha256);
   };
   const searchedIds = new Set<string>();

@@ -285,14 +285,14 @@ export function getDefaultPriceList(url: string): PriceList | undefined {
  *
  * @throws SnapshotOperationError `thaw.bad-prices`
  */
-export function parsePriceList(text: string): PriceList {
+export function parsePriceList(text: string, file: string): PriceList {
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch (cause) {
-    throw badPriceListError('it is not valid JSON', cause);
+    throw badPriceListError(file, 'it is not valid JSON', cause);
   }
-  if (!isRecord(value)) throw badPriceListError('it is not a JSON object');
+  if (!isRecord(value)) throw badPriceListError(file, 'it is not a JSON object');
   const {
     currency,
     source,
@@ -302,17 +302,17 @@ export function parsePriceList(text: string): PriceList {
     read: readPricePerGbByClass,
   } = value;
   if (!isShortNonEmptyString(currency) || !isShortNonEmptyString(source) || !isShortNonEmptyString(asOf)) {
-    throw badPriceListError('currency, source and asOf must be strings');
+    throw badPriceListError(file, 'currency, source and asOf must be strings');
   }
-  if (!isPrice(thawedCopyPricePerGbMonth)) throw badPriceListError('copyGbMonth must be a price');
+  if (!isPrice(thawedCopyPricePerGbMonth)) throw badPriceListError(file, 'copyGbMonth must be a price');
   if (!isRecord(thawPricesByClassAndTier) || !Object.values(thawPricesByClassAndTier).every(isTierPrices)) {
-    throw badPriceListError('thaw must give per1000Requests and perGb for each class and tier');
+    throw badPriceListError(file, 'thaw must give per1000Requests and perGb for each class and tier');
   }
   if (
     readPricePerGbByClass !== undefined &&
     !(isRecord(readPricePerGbByClass) && Object.values(readPricePerGbByClass).every(isPrice))
   ) {
-    throw badPriceListError('read must give prices by class');
+    throw badPriceListError(file, 'read must give prices by class');
   }
   return {
     currency,
@@ -349,8 +349,8 @@ function isPrice(value: unknown): value is number {
   return typeof value === 'number' && Number.isFinite(value) && value >= 0;
 }
 
-function badPriceListError(reason: string, cause?: unknown): SnapshotOperationError {
-  return new SnapshotOperationError('thaw.bad-prices', `The price list cannot be used: ${reason}.`, {
+function badPriceListError(file: string, reason: string, cause?: unknown): SnapshotOperationError {
+  return new SnapshotOperationError('thaw.bad-prices', `The price list ${file} cannot be used: ${reason}.`, {
     advice: 'See docs/stores/cold.md for its format.',
     cause,
   });

@@ -301,7 +301,7 @@ describe('a price list', () => {
   });
 
   it('from the user is validated strictly', () => {
-    expect(parsePriceList(JSON.stringify(AWS_LIST))).toEqual(AWS_LIST);
+    expect(parsePriceList(JSON.stringify(AWS_LIST), 'prices.json')).toEqual(AWS_LIST);
     for (const wrong of [
       'no JSON',
       '[]',
@@ -310,7 +310,7 @@ describe('a price list', () => {
       JSON.stringify({ ...AWS_LIST, thaw: { GLACIER: { soon: { per1000Requests: 1, perGb: 1 } } } }),
       JSON.stringify({ ...AWS_LIST, read: { GLACIER_IR: 'much' } }),
     ]) {
-      expect(() => parsePriceList(wrong)).toThrow(/price list cannot be used/);
+      expect(() => parsePriceList(wrong, 'prices.json')).toThrow('price list prices.json cannot be used');
     }
   });
 });

@@ -1,3 +1,4 @@
+import { decodeText } from '@etcd-kloset/errors';
 import { STORE_FILE } from '@etcd-kloset/kloset';
 import { SnapshotOperationError } from '../errors.ts';
 
@@ -95,7 +96,7 @@ const MAX_IDENTITY_BYTES = 64 * 1024;
 
 /** Whether a file holds an age identity, such as the owner's. */
 export function containsAgeIdentity(bytes: Uint8Array): boolean {
-  return bytes.length <= MAX_IDENTITY_BYTES && IDENTITY.test(Buffer.from(bytes).toString('latin1'));
+  return bytes.length <= MAX_IDENTITY_BYTES && IDENTITY.test(decodeText(bytes));
 }
 
 /** @throws SnapshotOperationError `backup.bad-attachment` */

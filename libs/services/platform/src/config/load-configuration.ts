@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { decodeText, isKlosetError, withoutLineEnding } from '@etcd-kloset/errors';
+import { decodeText, decodeTextStrictly, isKlosetError, withoutLineEnding } from '@etcd-kloset/errors';
 import { invalidConfigurationError, PlatformError, type Problem } from '../errors.ts';
 import { assembleConfiguration } from './assemble.ts';
 import { checkConsistency, findPoliciesThatKeepNothing, type ValidSections } from './check-consistency.ts';
@@ -139,19 +139,17 @@ function validateAndAssemble(
 
 function readConfigurationText(file: string): string {
   const bytes = readConfigurationBytes(file);
-  const text = decodeText(bytes);
-  if (text !== undefined) return text.replace(/\r\n?/g, '\n');
-  const linesBeforeInvalidUtf8 = bytes
-    .toString('utf8')
-    .split('\ufffd', 1)[0]!
-    .split(/\r\n?|\n/);
-  const invalidUtf8Position = {
-    line: linesBeforeInvalidUtf8.length,
-    column: linesBeforeInvalidUtf8.at(-1)!.length + 1,
-  };
-  throw invalidConfigurationError(file, [
-    { path: '', ...invalidUtf8Position, message: 'This character is not in UTF-8: save the file as UTF-8.' },
-  ]);
+  try {
+    return decodeTextStrictly(bytes).replace(/\r\n?/g, '\n');
+  } catch {
+    const validLines = decodeText(bytes)
+      .split('\ufffd', 1)[0]!
+      .split(/\r\n?|\n/);
+    const position = { line: validLines.length, column: validLines.at(-1)!.length + 1 };
+    throw invalidConfigurationError(file, [
+      { path: '', ...position, message: 'This character is not in UTF-8: save the file as UTF-8.' },
+    ]);
+  }
 }
 
 function readConfigurationBytes(file: string): Buffer {

@@ -295,9 +295,9 @@ export async function readS3Credentials(
 }
 
 async function readCredentialText(file: string, store: string): Promise<string> {
-  let text: string | undefined;
+  let text: string;
   try {
-    text = decodeText(await readFile(file))?.trim();
+    text = decodeText(await readFile(file)).trim();
   } catch (cause) {
     throw missingCredentialsError(
       store,
@@ -305,8 +305,8 @@ async function readCredentialText(file: string, store: string): Promise<string> 
       cause,
     );
   }
-  if (text !== undefined && text !== '') return text;
-  const problem = text === undefined ? 'is not text in UTF-8' : 'is empty';
+  if (/^[^\0\ufffd]+$/.test(text)) return text;
+  const problem = text === '' ? 'is empty' : 'is not text in UTF-8';
   throw missingCredentialsError(
     store,
     `The file ${file} with the S3 credentials of the store ${store} ${problem}.`,

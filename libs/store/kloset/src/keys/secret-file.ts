@@ -1,7 +1,7 @@
 import { constants, existsSync, type Stats } from 'node:fs';
 import { type FileHandle, open, stat, unlink } from 'node:fs/promises';
 import path from 'node:path';
-import { type DecodeOptions, decodeText } from '@etcd-kloset/errors';
+import { decodeText, decodeTextStrictly } from '@etcd-kloset/errors';
 import { KlosetStoreError } from '../errors.ts';
 
 /** The size limit for a secret file, which no key file exceeds. The limit also stops the reading of an endless device or pipe. */
@@ -42,7 +42,7 @@ export async function readSecretFileAndCachePipe(file: string, description: stri
 export async function readSecretFile(
   file: string,
   description: string,
-  options?: DecodeOptions & { readonly isPhrase?: boolean },
+  options?: { readonly isPhrase?: boolean },
 ): Promise<SecretText> {
   const cachedSecret = inMemorySecrets.get(file) ?? peekedPipes.get(file);
   if (cachedSecret !== undefined) {
@@ -70,21 +70,16 @@ export async function readSecretFile(
     );
   }
   if (bytes.length > MAX_FILE_BYTES) throw unreadableFileError(file, description, 'it is larger than 1 MiB');
-  const text = decodeText(bytes, options);
-  if (text === undefined) {
+  const warnings = listPermissionWarnings(file, description, permissionBitsToCheck);
+  try {
+    return { text: decodeTextStrictly(bytes), warnings };
+  } catch {
     // An age file starts with a text line, even if the rest is binary.
-    const isAgeEncrypted = Buffer.from(bytes.subarray(0, 100))
-      .toString('latin1')
-      .startsWith('age-encryption.org/');
-    const reason = isAgeEncrypted
+    const reason = decodeText(bytes).startsWith('age-encryption.org/')
       ? 'it is itself encrypted: decrypt it with `age -d` first'
       : 'it is not UTF-8 text';
     throw unreadableFileError(file, description, reason);
   }
-  return {
-    text,
-    warnings: listPermissionWarnings(file, description, permissionBitsToCheck),
-  };
 }
 
 /**
@@ -220,7 +215,7 @@ export async function readPassphraseFile(
   file: string,
   description = 'passphrase file',
 ): Promise<{ passphrase: string; warnings: readonly string[] }> {
-  const { text, warnings } = await readSecretFile(file, description, { guess: false, isPhrase: true });
+  const { text, warnings } = await readSecretFile(file, description, { isPhrase: true });
   const passphrase = /^[^\r\n]*/.exec(text)![0];
   if (passphrase === '') {
     throw new KlosetStoreError('key.unreadable', `The first line of the ${description} ${file} is empty.`, {

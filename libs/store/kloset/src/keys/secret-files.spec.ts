@@ -37,10 +37,34 @@ describe('a passphrase file', () => {
     expect(await readPassphraseFile(await fileWith(content))).toEqual({ passphrase, warnings: [] });
   });
 
+  // Each passphrase is the one that release 0.7.0 derived from the file, so it must never change.
+  it.each([
+    ['UTF-8 with a byte-order mark', 'efbbbf66c3bc720a', '66c3bc72'],
+    ['two byte-order marks', 'efbbbfefbbbf61', 'efbbbf61'],
+    ['a replacement character', '61efbfbd62', '61efbfbd62'],
+    ['little-endian UTF-16', 'fffe6600fc003dd834dc0d000a00', '66c3bcf09f90b4'],
+    ['big-endian UTF-16', 'feff006600fcd83ddc34000a', '66c3bcf09f90b4'],
+    ['UTF-16 with two byte-order marks', 'fffefffe6100', 'efbbbf61'],
+    ['big-endian UTF-16 without a byte-order mark', '00610062000a', '0061006200'],
+    ['UTF-32', 'fffe000061000000', '006100'],
+  ])('gives the same bytes in every release: %s', async (_what, content, expected) => {
+    const { passphrase } = await readPassphraseFile(await fileWith(Buffer.from(content, 'hex')));
+    expect(Buffer.from(passphrase).toString('hex')).toBe(expected);
+  });
+
+  it.each([
+    ['Latin-1', '66fc72'],
+    ['a truncated UTF-8 character', '66c3'],
+    ['half a surrogate pair in UTF-16', 'fffe66003dd8'],
+    ['an odd number of bytes in UTF-16', 'fffe660072'],
+  ])('is rejected by name if replacing its invalid bytes would lose them: %s', async (_what, content) => {
+    const file = await fileWith(Buffer.from(content, 'hex'));
+    await expect(readPassphraseFile(file)).rejects.toThrow(`${file} cannot be used: it is not UTF-8 text`);
+  });
+
   it.each([
     ['empty', ''],
     ['without a first line', '\nsecond'],
-    ['not text', Buffer.of(0x80, 0xff)],
     ['far too large', 'x'.repeat(2 << 20)],
   ])('is rejected if it is %s', async (_what, content) => {
     const reading = readPassphraseFile(await fileWith(content));

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { decodeTextStrictly } from '@etcd-kloset/errors';
 import { type AccessToken, type TokenCredential } from '@azure/identity';
 import {
   type HttpOperationResponse,
@@ -232,7 +233,7 @@ function readEnvironmentSecrets(environment: Environment, account: string | unde
 async function readSecretFile({ holds: secretKind, file }: SecretFile): Promise<Secrets> {
   let text: string;
   try {
-    text = (await readFile(file, 'utf8')).trim();
+    text = decodeTextStrictly(await readFile(file)).trim();
   } catch (cause) {
     throw badSecretError(`Could not read the storage account secret from ${file}.`, cause);
   }

@@ -1,4 +1,4 @@
-import { decodeText, type DecodeOptions, findPasteMistakes, withoutLineEnding } from '@etcd-kloset/errors';
+import { decodeTextStrictly, findPasteMistakes, withoutLineEnding } from '@etcd-kloset/errors';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -101,19 +101,17 @@ function formatPassphraseAdvice(passphrase: string | undefined): string {
 }
 
 async function readSecret(file: string): Promise<string> {
-  const text = withoutLineEnding(await readText(file, { guess: false }));
+  const text = withoutLineEnding(await readText(file));
   if (text !== '') return text;
   throw new StorageError('storage.bad-credentials', `The file ${file} is empty.`);
 }
 
-async function readText(file: string, options?: DecodeOptions): Promise<string> {
+async function readText(file: string): Promise<string> {
   try {
-    const text = decodeText(await readFile(file), options);
-    if (text === undefined) throw new Error('It is not text in UTF-8.');
-    return text;
+    return decodeTextStrictly(await readFile(file));
   } catch (cause) {
     throw new StorageError('storage.bad-credentials', `The file ${file} cannot be read.`, {
-      advice: 'Check the path, and whether this user may read it.',
+      advice: 'Check the path, whether this user may read the file, and that it is UTF-8 text.',
       cause,
     });
   }

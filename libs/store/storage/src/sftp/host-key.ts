@@ -82,9 +82,7 @@ function createPinnedHostCheck(address: SftpAddress, fingerprint: string): HostC
 
 async function readKnownHosts(file: string, isNamedInAddress: boolean): Promise<string> {
   try {
-    const bytes = await readFile(file);
-    // Fall back to Latin-1, because comments in a known_hosts file may be in any encoding.
-    return decodeText(bytes) ?? bytes.toString('latin1');
+    return decodeText(await readFile(file));
   } catch (cause) {
     if (!isNamedInAddress && (cause as NodeJS.ErrnoException).code === 'ENOENT') return '';
     throw new StorageError('storage.host-key', `The known_hosts file ${file} cannot be read.`, {

@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { decodeText, isKlosetError, withoutLineEnding } from '@etcd-kloset/errors';
+import { decodeTextStrictly, isKlosetError, withoutLineEnding } from '@etcd-kloset/errors';
 import { PlatformError } from '../../errors.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -31,17 +31,15 @@ export function createVariableLookup(environment: Environment): Variables {
 export function readSecretSync(file: string, namedBy: string): string {
   try {
     if (statSync(file).size > MAX_SECRET_FILE_BYTES) throw new Error('it is larger than 1 MiB');
-    const text = decodeText(readFileSync(file), { guess: false });
-    if (text === undefined) throw new Error('it is not text in UTF-8');
-    return withoutLineEnding(text);
+    return withoutLineEnding(decodeTextStrictly(readFileSync(file)));
   } catch (cause) {
-    const code = (cause as NodeJS.ErrnoException).code;
-    const reasonSuffix = code === undefined ? `: ${(cause as Error).message}` : ` (${code})`;
+    const { errno, code, message } = cause as NodeJS.ErrnoException;
+    const reasonSuffix = errno === undefined ? `: ${message}` : ` (${code!})`;
     throw new PlatformError(
       'secret.unreadable',
       `The file ${file} that ${namedBy} names cannot be read${reasonSuffix}.`,
       {
-        advice: 'Check the path and the permissions.',
+        advice: 'Check the path and the permissions, and that the file is UTF-8 text.',
         context: { file },
         cause,
       },
