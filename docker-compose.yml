@@ -194,7 +194,7 @@ services:
     environment:
       AWS_SHARED_CREDENTIALS_FILE: *s3-credentials
       ETCD_KLOSET_STORE: /var/lib/etcd-kloset/store
-      ETCD_KLOSET_IDENTITY_FILE: /etc/etcd-kloset/owner/identity.txt
+      ETCD_KLOSET_KEY_FILE: /etc/etcd-kloset/owner/identity.txt
       ETCDCTL_ENDPOINTS: http://etcd-1:2379,http://etcd-2:2379,http://etcd-3:2379
     tmpfs: ['/tmp:mode=1777,size=64m']
     volumes:

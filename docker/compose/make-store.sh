@@ -19,12 +19,12 @@ if [ ! -e "$OWNER/identity.txt" ]; then
   fi
   # An interrupted run may have created the store already.
   etcd-kloset init "$STORE" --recipient "$(cat "$NEW.pub")" ||
-    etcd-kloset snapshots --store "$STORE" --identity-file "$NEW" --retry-timeout 5s > /dev/null 2>&1
+    etcd-kloset snapshots --store "$STORE" --key-file "$NEW" --retry-timeout 5s > /dev/null 2>&1
   mv "$NEW" "$OWNER/identity.txt"
   rm "$NEW.pub"
 fi
 if [ ! -e "$KEYS/writer.key" ]; then
-  etcd-kloset keys writer --store "$STORE" --identity-file "$OWNER/identity.txt" --output "$KEYS/writer.key"
+  etcd-kloset keys writer --store "$STORE" --key-file "$OWNER/identity.txt" --output "$KEYS/writer.key"
 fi
 if [ -n "${SIGNING:-}" ] && [ ! -e "$KEYS/signing.key.pub" ]; then
   if [ ! -e "$SIGNING/signing.key.pub" ]; then
@@ -32,14 +32,14 @@ if [ -n "${SIGNING:-}" ] && [ ! -e "$KEYS/signing.key.pub" ]; then
     etcd-kloset services signing-key --output "$SIGNING/signing.key"
   fi
   # Sign clusters that were registered before there was a key. The public key comes last, because it makes signatures mandatory.
-  etcd-kloset services sign --store "$STORE" --writer-key-file "$KEYS/writer.key" \
+  etcd-kloset services sign --store "$STORE" --key-file "$KEYS/writer.key" \
     --signing-key-file "$SIGNING/signing.key" --yes
   cp "$SIGNING/signing.key.pub" "$KEYS/.signing.key.pub"
   mv "$KEYS/.signing.key.pub" "$KEYS/signing.key.pub"
 fi
 if [ -n "${KEEPER:-}" ]; then
   if [ ! -e "$KEEPER/keeper.key" ]; then
-    etcd-kloset keys maintenance --store "$STORE" --identity-file "$OWNER/identity.txt" --output "$KEEPER/keeper.key"
+    etcd-kloset keys maintenance --store "$STORE" --key-file "$OWNER/identity.txt" --output "$KEEPER/keeper.key"
   fi
   if [ -e "$KEYS/signing.key.pub" ]; then
     cp "$KEYS/signing.key.pub" "$KEEPER/signing.key.pub"

@@ -64,7 +64,7 @@ async function bench(): Promise<void> {
     let [took, peak] = [0, 0];
     const busy = await measureFsyncDuring(async () => {
       const where = ['--store', store, '--cluster', 'bench', '--endpoints', cluster.endpoints.join(',')];
-      const how = ['--identity-file', `${identity}-${run}`, '--spool-dir', folder, '--quiet'];
+      const how = ['--key-file', `${identity}-${run}`, '--spool-dir', folder, '--quiet'];
       ({ ms: took, peakRss: peak } = await runAndMeasure(process.execPath, [
         PROGRAM,
         'backup',

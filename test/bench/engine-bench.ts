@@ -67,7 +67,7 @@ async function bench(): Promise<void> {
   const identityFilePath = (store: string) => `${identity}-${path.basename(store)}`;
   // As recommended for production, the backup host has only a writer key.
   const init = async (store: string): Promise<void> => {
-    const owner = ['--store', store, '--identity-file', identityFilePath(store)];
+    const owner = ['--store', store, '--key-file', identityFilePath(store)];
     await runAndMeasure(process.execPath, [
       PROGRAM,
       'init',
@@ -87,7 +87,7 @@ async function bench(): Promise<void> {
   const backup = async (store: string): Promise<MeasuredRun & { document: BackupDocument }> => {
     const run = await runAndMeasure(process.execPath, [
       ...[PROGRAM, 'backup', '--store', store, '--cluster', 'bench', '--endpoints', endpoints, '--json'],
-      ...['--writer-key-file', `${store}.writer`, '--require-proof'],
+      ...['--key-file', `${store}.writer`, '--require-proof'],
     ]);
     return { ...run, document: JSON.parse(run.stdout) as BackupDocument };
   };
@@ -147,7 +147,7 @@ async function bench(): Promise<void> {
   const passphrase = path.join(folder, 'passphrase');
   writeFileSync(passphrase, 'bench\n', { mode: 0o600 });
   await runAndMeasure(process.execPath, [
-    ...[PROGRAM, 'keys', 'add', '--store', store, '--identity-file', identityFilePath(store)],
+    ...[PROGRAM, 'keys', 'add', '--store', store, '--key-file', identityFilePath(store)],
     ...['--new-passphrase-file', passphrase],
   ]);
   const output = path.join(folder, 'restored.db');
@@ -166,7 +166,7 @@ async function bench(): Promise<void> {
   const restores: { identity: number; passphrase: number; restic: number; flush: number; peak: number }[] =
     [];
   for (let i = 0; i < RESTORES; i++) {
-    const byIdentity = await restore('--identity-file', identityFilePath(store));
+    const byIdentity = await restore('--key-file', identityFilePath(store));
     const theirs = await dump();
     // Our restore flushes its file to the disk, and restic leaves that to the system.
     const flush = await runAndMeasure('sync', [output]);
@@ -198,7 +198,7 @@ async function bench(): Promise<void> {
   const dataDirRatios: number[] = [];
   for (let i = 0; i < RESTORES; i++) {
     const ours = await runAndMeasure(process.execPath, [
-      ...[PROGRAM, 'restore', 'latest', '--store', store, '--identity-file', identityFilePath(store)],
+      ...[PROGRAM, 'restore', 'latest', '--store', store, '--key-file', identityFilePath(store)],
       ...['--data-dir', dataDir, '--etcdutl', tools.etcdutl!],
     ]);
     rmSync(dataDir, { recursive: true });

@@ -33,7 +33,7 @@ const [identity, store, file] = ['identity', 'store', 'some.db'].map((name) => p
   string,
   string,
 ];
-const owner = ['--store', store, '--identity-file', identity];
+const owner = ['--store', store, '--key-file', identity];
 const run = (...words: string[]) => runAndMeasure(process.execPath, [PROGRAM, ...words]);
 try {
   await run('init', store, '--generate-identity', identity);

@@ -144,7 +144,10 @@ async function startSystem(profile: string): Promise<TestSystem> {
     },
   });
   const output = path.join(system.folder, 'keeper.key');
-  await runJson(['keys', 'keeper', ...storeArguments(system.stores['main']!), '--output', output], s3.env);
+  await runJson(
+    ['keys', 'maintenance', ...storeArguments(system.stores['main']!), '--output', output],
+    s3.env,
+  );
   return system;
 }
 

@@ -53,7 +53,7 @@ const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-bench-'));
 const certificates = await makeCertificates(path.join(folder, 'certificates'));
 const identity = path.join(folder, 'identity');
 const store = path.join(folder, 'store');
-const owner = ['--store', store, '--identity-file', identity];
+const owner = ['--store', store, '--key-file', identity];
 const saved = path.join(folder, 'saved.db');
 try {
   await runKloset('init', store, '--generate-identity', identity);

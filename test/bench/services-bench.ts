@@ -159,7 +159,7 @@ function clusterDefinition(cluster: EtcdCluster): { store: string; endpoints: st
 async function timeCliBackup(cluster: string): Promise<number> {
   const { folder, writerKeyFile } = system.stores['main']!;
   const { ms } = await runAndMeasure(process.execPath, [
-    ...[PROGRAM, 'backup', '--store', folder, '--writer-key-file', writerKeyFile, '--json'],
+    ...[PROGRAM, 'backup', '--store', folder, '--key-file', writerKeyFile, '--json'],
     ...['--cluster', cluster, '--endpoints', large.endpoints.join(), '--require-proof'],
   ]);
   return ms;

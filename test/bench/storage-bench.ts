@@ -150,12 +150,12 @@ async function restoreFrom(url: string, env: NodeJS.ProcessEnv): Promise<number>
 
 function backup(url: string, env: NodeJS.ProcessEnv): Promise<number> {
   const endpoints = cluster.endpoints.join();
-  const where = ['--store', url, '--writer-key-file', writer, '--cluster', 'bench'];
+  const where = ['--store', url, '--key-file', writer, '--cluster', 'bench'];
   return run(env, 'backup', ...where, '--endpoints', endpoints, '--no-cache');
 }
 
 function ownerArguments(url: string): string[] {
-  return ['--store', url, '--identity-file', identity];
+  return ['--store', url, '--key-file', identity];
 }
 
 /** Runs the CLI and returns its duration in milliseconds. */

@@ -29,7 +29,7 @@ await describeWith(requireEtcd('3.5'), 'backups and restores that get SIGKILL at
     env = {
       ETCD_KLOSET_SPOOL_DIR: folder,
       ETCD_KLOSET_STORE: store,
-      ETCD_KLOSET_IDENTITY_FILE: identity,
+      ETCD_KLOSET_KEY_FILE: identity,
       ETCD_KLOSET_CLUSTER: 'chaos',
       ETCDCTL_ENDPOINTS: cluster.endpoints.join(','),
     };

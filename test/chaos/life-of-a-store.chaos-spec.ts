@@ -58,7 +58,7 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
     // Use an identity file, because deriving a key from a passphrase takes a second and the workers are
     // short-lived.
     const identity = path.join(folder, 'identity');
-    env = { ...server.credentials, AWS_REGION: 'us-east-1', ETCD_KLOSET_IDENTITY_FILE: identity };
+    env = { ...server.credentials, AWS_REGION: 'us-east-1', ETCD_KLOSET_KEY_FILE: identity };
     Object.assign(process.env, env);
     const made = await runCommand(['init', addresses[0], '--generate-identity', identity], env);
     expect([made.code, made.stderr]).toEqual([0, expect.any(String)]);
@@ -94,7 +94,7 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
       path.join(programs, 'life.js'),
       work,
       ...addresses,
-      env['ETCD_KLOSET_IDENTITY_FILE']!,
+      env['ETCD_KLOSET_KEY_FILE']!,
       etcd.endpoints[0]!,
     ];
     return start(words, (line) => {

@@ -178,7 +178,7 @@ function identityPath(folder: string): string {
 }
 
 function ownerArguments(folder: string): string[] {
-  return ['--store', storePath(folder), '--identity-file', identityPath(folder)];
+  return ['--store', storePath(folder), '--key-file', identityPath(folder)];
 }
 
 /**

@@ -106,7 +106,7 @@ await describeWith(
     async function kloset(command: string, ...words: readonly string[]): Promise<string> {
       const store = path.join(cluster.folder, 'store');
       const identity = path.join(cluster.folder, 'identity');
-      const owner = { ETCD_KLOSET_STORE: store, ETCD_KLOSET_IDENTITY_FILE: identity };
+      const owner = { ETCD_KLOSET_STORE: store, ETCD_KLOSET_KEY_FILE: identity };
       if (command === 'backup') await runCommand(['init', store, '--generate-identity', identity]);
       const isLooking = command !== 'backup';
       const config = isLooking ? ['--encryption-config', path.join(cluster.folder, 'encryption.json')] : [];

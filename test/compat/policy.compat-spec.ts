@@ -77,10 +77,12 @@ for (const kind of ['folder', 'locked bucket'])
     });
 
     it('reports a host that replaces the history, until the owner reverses it', async () => {
-      await backUp(etcds[1]!, '--new-cluster');
+      await command('backup', writer, '--endpoints', etcds[1]!.endpoints.join());
+      await runJson(['confirm', `new-cluster/${ids.at(-1)!}`, writer, '--yes'], env);
+      await backUp(etcds[1]!);
       expect((await command('forget', host, ...ids, '--prune')).code).toBe(1);
       ids.push(await backUp(etcds[0]!));
-      const { code, stdout } = await command('status', host, '--acknowledge', '--json');
+      const { code, stdout } = await command('status', host, '--json');
       expect([code, stdout]).toEqual([
         1,
         expect.stringMatching(/policy.violated[^]*a maintenance key.*forgot/),
@@ -88,7 +90,8 @@ for (const kind of ['folder', 'locked bucket'])
       expect((await command('policy', 'show', writer)).stdout).toMatch(
         /HOLD: .* does not continue the cluster/,
       );
-      expect((await command('policy', 'agree', host, '--yes')).code).not.toBe(0);
+      const violation = /violation\/\S+/.exec((await command('confirm', host, '--dry-run')).stdout)![0];
+      expect((await command('confirm', violation, host, '--yes')).stderr).toContain('cannot confirm');
       await runJson(['policy', 'reverse', owner, '--yes'], env);
       expect(await listIds()).toEqual(ids);
       await backUp(etcds[0]!);

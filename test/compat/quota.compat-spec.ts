@@ -83,8 +83,9 @@ await describeWith(
       });
       expect(await countBytes()).toBeGreaterThan(4_500_000);
 
-      // The changed times stop retention, so this also tests that --accept needs no space.
-      await runJson(['forget', '--keep-last', '1', '--prune', '--accept'], env);
+      // The changed times are an incident, which holds the snapshots against the retention rules.
+      const snapshots = await runJson<{ snapshot: string }[]>(['snapshots'], env);
+      await runJson(['forget', ...snapshots.slice(0, -1).map(({ snapshot }) => snapshot), '--prune'], env);
       expect(await countBytes()).toBeLessThan(1_000_000);
       await pollUntil(acceptsOneByte, { intervalMs: 1000 });
       const { code, stderr } = await backUp();

@@ -16,9 +16,6 @@ import { makeTemplate, type Template, Trial } from '../e2e/support/exit-codes/tr
 // exit-codes.compat-spec.ts runs the same table with denied permissions, a full store and damage.
 
 const folder = temporaryFolder();
-const commands = allCommands.filter(
-  ({ name, replacedBy }) => replacedBy === undefined || name in COMMAND_TABLE,
-);
 
 async function countAccessRecords(trial: Trial): Promise<number> {
   return (await trial.listObjects()).filter((name) => /^journal\/.*-access-/.test(name)).length;
@@ -39,7 +36,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the command', 
     return Trial.start(template, url, await openStorage(url));
   }
 
-  const selections = commands.flatMap(({ name, options }) => {
+  const selections = allCommands.flatMap(({ name, options }) => {
     const row = COMMAND_TABLE[name];
     const selectsCluster = row !== undefined && 'cluster' in options && row.createsCluster !== true;
     return selectsCluster || row?.unmatched !== undefined ? [{ name, row, selectsCluster }] : [];

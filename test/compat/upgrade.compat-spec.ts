@@ -49,7 +49,7 @@ suite('the services of the previous release and of this version, with queued job
     expect(proof).toBe('proven');
     const { folder, identityFile } = system.stores['main']!;
     await runJson([
-      ...['restore', snapshot, '--store', folder, '--identity-file', identityFile],
+      ...['restore', snapshot, '--store', folder, '--key-file', identityFile],
       ...['--output', path.join(system.folder, `${snapshot}.db`)],
     ]);
   }

@@ -189,8 +189,14 @@ await describeWith(
       const isOpen = async (): Promise<boolean> =>
         JSON.stringify(await bodyOf(api.GET('/v1/problems'))).includes('etcd.mass-deletion');
       expect(await isOpen()).toBe(true);
+      const incidents = (await bodyOf(api.GET('/v1/problems'))).items.flatMap(
+        ({ incident }) => incident ?? [],
+      );
       await bodyOf(
-        api.POST('/v1/clusters/{cluster}/acknowledgements', { params: { path: { cluster: 'prod' } } }),
+        api.POST('/v1/clusters/{cluster}/confirmations', {
+          params: { path: { cluster: 'prod' } },
+          body: { incidents },
+        }),
       );
       await waitUntil(async () => !(await isOpen()));
     });

@@ -12,7 +12,7 @@ await describeWith(requireEtcd('3.5'), 'the CLI with a full disk or an interrupt
   const mounts: string[] = [];
   const file = (name: string) => path.join(folder, name);
   const store = () => file('store');
-  const owner = () => ['--store', store(), '--identity-file', file('identity')];
+  const owner = () => ['--store', store(), '--key-file', file('identity')];
   const backup = (...more: string[]) => [
     'backup',
     ...owner(),

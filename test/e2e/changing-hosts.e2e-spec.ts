@@ -95,8 +95,8 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'three hosts', 
     }
   });
 
-  it('end that warning when it is acknowledged', async () => {
-    await units.run(hosts[0], ['status', '--acknowledge']);
+  it('end that warning when it is confirmed', async () => {
+    await site.confirmWithCommand();
     expect(await units.monitor([hosts[0]])).toEqual(['[RESOLVED] Host has left the cluster']);
   });
 });

@@ -26,7 +26,7 @@ await describeWith(requireEtcd('3.5'), 'a cluster with one corrupt member', () =
       const key = path.join(at.folder, 'writer');
       await writeCredentialFile(key, issueWriterCredential(at.bundle));
       const { code, stdout, stderr } = await runCommand([
-        ...['backup', '--store', at.storeFolder, '--writer-key-file', key, '--cluster', 'c', '--json'],
+        ...['backup', '--store', at.storeFolder, '--key-file', key, '--cluster', 'c', '--json'],
         ...['--endpoints', cluster.endpoints.join()],
       ]);
       const { proof, hashKV } = JSON.parse(stdout) as {

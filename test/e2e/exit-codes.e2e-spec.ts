@@ -3,11 +3,7 @@ import { COMMAND_TABLE, EXEMPT_COMMANDS } from './support/exit-codes/command-tab
 
 // The table runs in test/compat, in exit-codes.compat-spec.ts and unmatched-selectors.compat-spec.ts.
 
-const commands = allCommands.filter(
-  ({ name, replacedBy }) => replacedBy === undefined || name in COMMAND_TABLE,
-);
-
 it('every command has a row in the table of exit codes', () => {
   const covered = [...Object.keys(COMMAND_TABLE), ...Object.keys(EXEMPT_COMMANDS)];
-  expect(covered.sort()).toEqual(commands.map(({ name }) => name).sort());
+  expect(covered.sort()).toEqual(allCommands.map(({ name }) => name).sort());
 });

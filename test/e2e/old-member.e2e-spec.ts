@@ -23,7 +23,7 @@ await describeWith(requireEtcd(), 'an old member that restarts after the cluster
   beforeAll(async () => {
     cluster = await EtcdCluster.start({ members: 3 });
     const identity = path.join(folder, 'identity.txt');
-    owner = ['--store', path.join(folder, 'store'), '--identity-file', identity, '--cluster', 'three'];
+    owner = ['--store', path.join(folder, 'store'), '--key-file', identity, '--cluster', 'three'];
     await runJson(['init', path.join(folder, 'store'), '--generate-identity', identity]);
     await cluster.etcdctl(['put', 'app/state', 'good']);
     await runJson(['backup', ...owner, '--endpoints', cluster.endpoints.join(',')]);

@@ -43,7 +43,7 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
       tools,
       reaper,
     });
-    owner = ['--store', path.join(folder, 'store'), '--identity-file', path.join(folder, 'identity.txt')];
+    owner = ['--store', path.join(folder, 'store'), '--key-file', path.join(folder, 'identity.txt')];
     await runJson(['init', owner[1]!, '--generate-identity', owner[3]!]);
   });
   afterAll(async () => {

@@ -65,7 +65,7 @@ await describeWith(requireEtcd(), 'recover on a distribution with its own restor
   const at = (...names: string[]): string => path.join(folder, ...names);
 
   beforeAll(async () => {
-    owner = ['--store', at('store'), '--identity-file', at('identity.txt')];
+    owner = ['--store', at('store'), '--key-file', at('identity.txt')];
     await runJson(['init', at('store'), '--generate-identity', at('identity.txt')]);
     writeServerFiles(at('k3s'), 'k3s');
     writeOpenShiftFiles(at('guide-openshift'));

@@ -57,7 +57,7 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
       flags: ['--wal-dir=/var/lib/etcd-wal', '--election-timeout=500'],
     });
     await host.put('a', 'of the backup');
-    owner = ['--store', path.join(folder, 'store'), '--identity-file', path.join(folder, 'identity.txt')];
+    owner = ['--store', path.join(folder, 'store'), '--key-file', path.join(folder, 'identity.txt')];
     await runJson(['init', owner[1]!, '--generate-identity', owner[3]!]);
   });
   afterAll(async () => {

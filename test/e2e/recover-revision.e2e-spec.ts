@@ -55,7 +55,7 @@ await describeWith(requireEtcd(), 'the revision of a Kubernetes cluster', (tools
       reaper,
       flags,
     });
-    owner = ['--store', path.join(folder, 'store'), '--identity-file', path.join(folder, 'identity.txt')];
+    owner = ['--store', path.join(folder, 'store'), '--key-file', path.join(folder, 'identity.txt')];
     await runJson(['init', owner[1]!, '--generate-identity', owner[3]!]);
     seen = await host.put(KEY, 'backed up');
     first = await backUp();

@@ -52,7 +52,7 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
     ) as typeof hosts;
     // This host must get etcdutl from another host.
     rmSync(path.join(hosts[1].root, 'usr/local/bin/etcdutl'));
-    owner = ['--store', path.join(folder, 'store'), '--identity-file', path.join(folder, 'identity.txt')];
+    owner = ['--store', path.join(folder, 'store'), '--key-file', path.join(folder, 'identity.txt')];
     await runJson(['init', owner[1]!, '--generate-identity', owner[3]!]);
     await hosts[0].put(KEY, 'backed up');
     await runJson(['backup', ...owner, '--cluster', 'prod', '--endpoints', hosts[0].endpoint]);

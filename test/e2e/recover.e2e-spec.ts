@@ -91,7 +91,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     hosts = joined as unknown as typeof hosts;
     const identity = path.join(folder, 'identity.txt');
     const store = path.join(folder, 'store');
-    owner = ['--store', store, '--identity-file', identity];
+    owner = ['--store', store, '--key-file', identity];
     await runJson(['init', store, '--generate-identity', identity]);
     for (let i = 0; i < 20; i++) await hosts[0].put(`/registry/configmaps/default/${i}`, 'good');
     ({ snapshot, revision } = await runJson<{ snapshot: string; revision: number }>([

@@ -74,9 +74,9 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
     }));
     // The passphrase is slow to derive a key from, so only the key rotation test below uses it.
     for (const key of [
-      ['--identity-file', at('identity.txt')],
-      ['--writer-key-file', at('writer.key')],
-      ['--keeper-key-file', at('keeper.key')],
+      ['--key-file', at('identity.txt')],
+      ['--key-file', at('writer.key')],
+      ['--key-file', at('keeper.key')],
     ]) {
       const listed = await runJson<Expected[]>(['snapshots', ...store(), ...key]);
       expect(listed).toHaveLength(reported.length);
@@ -87,7 +87,7 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
     const ofProd = await runJson<Expected[]>([
       'snapshots',
       ...store(),
-      '--writer-key-file',
+      '--key-file',
       at('writer-of-prod.key'),
     ]);
     expect(ofProd).toHaveLength(reported.filter(({ cluster }) => cluster === 'prod').length);
@@ -95,7 +95,7 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
 
   it.each(formats)('passes the check and restores the same data and attachments: %s', async (format) => {
     const expected = open(format);
-    const owner = [...store(), '--identity-file', at('identity.txt')];
+    const owner = [...store(), '--key-file', at('identity.txt')];
     expect(await runJson(['check', '--read-data', ...owner])).toMatchObject({ sound: true, problems: [] });
     for (const { snapshot, cluster, encoding, revision, statusHash, hashKV, attachments } of expected) {
       const restored = await runJson<Restored>([
@@ -111,7 +111,7 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
 
   it.each(formats)('accepts new snapshots and deduplicates them against the old ones: %s', async (format) => {
     const [first] = open(format);
-    const owner = [...store(), '--identity-file', at('identity.txt'), '--cluster', first!.cluster];
+    const owner = [...store(), '--key-file', at('identity.txt'), '--cluster', first!.cluster];
     const { file } = await runJson<Restored>([
       'restore',
       first!.snapshot,
@@ -120,7 +120,7 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
       at('first.db'),
     ]);
     writeFileSync(at('copy.db'), readFileSync(file));
-    const writer = [...store(), '--writer-key-file', at('writer.key'), '--cluster', first!.cluster];
+    const writer = [...store(), '--key-file', at('writer.key'), '--cluster', first!.cluster];
     const again = await runJson<{ parent: string; rows: { new: number } }>([
       'import',
       at('copy.db'),
@@ -135,7 +135,7 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
     'supports key rotation, after which the existing owner keys still open it: %s',
     async (format) => {
       const [first] = open(format);
-      const identity = [...store(), '--identity-file', at('identity.txt')];
+      const identity = [...store(), '--key-file', at('identity.txt')];
       await runJson(['restore', first!.snapshot, ...identity, '--output', at('first.db')]);
       const { epoch } = await runJson<{ epoch: number }>(['keys', 'rotate', ...identity]);
       const ring = [
@@ -149,8 +149,8 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
       ];
       expect(await runJson(ring)).toMatchObject({ epoch });
       const take = ['import', at('first.db'), ...store(), '--cluster', first!.cluster];
-      await expect(runJson([...take, '--writer-key-file', at('writer.key')])).rejects.toThrow('keys writer');
-      const { snapshot } = await runJson<Expected>([...take, '--writer-key-file', at('new.key')]);
+      await expect(runJson([...take, '--key-file', at('writer.key')])).rejects.toThrow('keys writer');
+      const { snapshot } = await runJson<Expected>([...take, '--key-file', at('new.key')]);
       await runJson(['restore', snapshot, ...identity, '--output', at('again.db')]);
     },
   );
@@ -162,7 +162,7 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
       readonly snapshot: string;
       readonly moments: readonly { readonly revision: number; readonly hashKV: number }[];
     };
-    const owner = [...store(), '--identity-file', at('identity.txt')];
+    const owner = [...store(), '--key-file', at('identity.txt')];
     expect(await runJson(['check', '--read-data', ...owner])).toMatchObject({ sound: true, gaps: [] });
     for (const { revision, hashKV } of moments) {
       const { file } = await runJson<Restored>([
@@ -285,7 +285,7 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
     const { timeBeforeRollback } = JSON.parse(readFileSync(at('expected.json'), 'utf8')) as {
       timeBeforeRollback: string;
     };
-    const owner = [...store(), '--identity-file', at('identity.txt')];
+    const owner = [...store(), '--key-file', at('identity.txt')];
     const valueAt = async (...point: string[]): Promise<string> =>
       (await runCommand(['get', 'latest', 'k', ...point, ...owner])).stdout;
     expect(await runJson(['check', '--read-data', ...owner])).toMatchObject({ sound: true, gaps: [] });

@@ -15,9 +15,9 @@ await describeWith(requireEtcd('3.5'), 'key roles', () => {
   let cluster: EtcdCluster;
   let first: Backup;
   const file = (name: string) => path.join(folder, name);
-  const writer = () => ['--store', store, '--writer-key-file', file('writer')];
-  const oneWriter = () => ['--store', store, '--writer-key-file', file('one-writer')];
-  const owner = () => ['--store', store, '--identity-file', file('identity')];
+  const writer = () => ['--store', store, '--key-file', file('writer')];
+  const oneWriter = () => ['--store', store, '--key-file', file('one-writer')];
+  const owner = () => ['--store', store, '--key-file', file('identity')];
   const failing = async (args: readonly string[]) => {
     const { code, stderr } = await runCommand(args);
     expect(code).toBe(1);
@@ -32,7 +32,7 @@ await describeWith(requireEtcd('3.5'), 'key roles', () => {
     await runCommand(['init', store, '--generate-identity', file('identity')]);
     await runCommand(['keys', 'writer', ...owner(), '--output', file('writer')]);
     await runCommand(['keys', 'writer', ...owner(), '--cluster', 'one', '--output', file('one-writer')]);
-    await runCommand(['keys', 'keeper', ...owner(), '--output', file('keeper')]);
+    await runCommand(['keys', 'maintenance', ...owner(), '--output', file('keeper')]);
     first = await runJson<Backup>([
       'backup',
       ...writer(),
@@ -60,7 +60,7 @@ await describeWith(requireEtcd('3.5'), 'key roles', () => {
     expect(await runJson<Backup[]>(['snapshots', ...writer()])).toHaveLength(2);
     await runJson(['status', ...writer(), '--max-age', '1h']);
     await runJson(['check', ...writer()]);
-    await runJson(['stats', ...writer()]);
+    await runJson(['snapshots', '--sizes', ...writer()]);
   });
 
   it('do not let a writer key read data, and the error names the required key', async () => {
@@ -96,7 +96,7 @@ await describeWith(requireEtcd('3.5'), 'key roles', () => {
   });
 
   it('let a maintenance key list and check, but not back up or restore', async () => {
-    const maintenanceOptions = ['--store', store, '--keeper-key-file', file('keeper')];
+    const maintenanceOptions = ['--store', store, '--key-file', file('keeper')];
     await runJson(['snapshots', ...maintenanceOptions]);
     await runJson(['check', ...maintenanceOptions]);
     expect(
@@ -129,7 +129,7 @@ await describeWith(requireEtcd('3.5'), 'key roles', () => {
       'writer',
       '--store',
       file('other'),
-      '--identity-file',
+      '--key-file',
       file('other-identity'),
       '--output',
       file('other-writer'),
@@ -140,13 +140,13 @@ await describeWith(requireEtcd('3.5'), 'key roles', () => {
         'latest',
         '--store',
         store,
-        '--identity-file',
+        '--key-file',
         file('other-identity'),
         '--output',
         file('out.db'),
       ]),
     ).toMatch(/identity/i);
-    expect(await failing(['snapshots', '--store', store, '--writer-key-file', file('other-writer')])).toMatch(
+    expect(await failing(['snapshots', '--store', store, '--key-file', file('other-writer')])).toMatch(
       /belongs to store/,
     );
   });

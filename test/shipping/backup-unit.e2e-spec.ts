@@ -53,7 +53,7 @@ await describeWith(
         'writer',
         '--store',
         store,
-        '--identity-file',
+        '--key-file',
         identity,
         '--cluster',
         'prod',
@@ -106,7 +106,7 @@ await describeWith(
 
       const program = inRepository('apps/cli/dist/etcd-kloset.js');
       const at = (name: string): string => path.join(folder, `local-${name}`);
-      const owner = ['--store', at('store'), '--identity-file', at('identity')];
+      const owner = ['--store', at('store'), '--key-file', at('identity')];
       for (const words of [
         ['init', at('store'), '--generate-identity', at('identity')],
         ['keys', 'writer', ...owner, '--output', at('writer.key')],

@@ -71,16 +71,14 @@ describe('the npm package of the CLI', () => {
       };
       const call = (line: string) => run('bash', ['-c', `bin/etcd-kloset ${line}`], { cwd: folder, env });
       await call('init old --generate-identity old.key');
-      const { stdout } = await call('check --store old --identity-file <(cat old.key) --json');
+      const { stdout } = await call('check --store old --key-file <(cat old.key) --json');
       expect(JSON.parse(stdout)).toMatchObject({ sound: true });
       await expect(call('check --store old --nonsense')).rejects.toMatchObject({ exitCode: 2 });
       // A signal to the launcher must also stop the program that it started.
       const silent = createServer().listen(0, '127.0.0.1');
       await once(silent, 'listening');
       const endpoint = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
-      const words = `backup --store old --identity-file old.key --cluster c --endpoints ${endpoint}`.split(
-        ' ',
-      );
+      const words = `backup --store old --key-file old.key --cluster c --endpoints ${endpoint}`.split(' ');
       const child = spawn('bin/etcd-kloset', words, { cwd: folder, env, stdio: 'ignore' });
       const ended = once(child, 'exit');
       await once(silent, 'connection');

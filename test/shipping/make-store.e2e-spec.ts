@@ -48,7 +48,7 @@ describe('make-store.sh', () => {
 
   it('creates a store and a writer key that opens it', async () => {
     const { stdout } = await etcdKloset(
-      ...['snapshots', '--store', at('store'), '--writer-key-file', at('keys/writer.key'), '--json'],
+      ...['snapshots', '--store', at('store'), '--key-file', at('keys/writer.key'), '--json'],
     );
     expect(JSON.parse(stdout)).toEqual([]);
   });
@@ -121,7 +121,7 @@ describe('make-store.sh', () => {
   it('creates a store that can be copied elsewhere before its first backup', async () => {
     cpSync(at('store'), at('carried'), { recursive: true });
     const { stdout } = await etcdKloset(
-      ...['snapshots', '--store', at('carried'), '--writer-key-file', at('keys/writer.key'), '--json'],
+      ...['snapshots', '--store', at('carried'), '--key-file', at('keys/writer.key'), '--json'],
     );
     expect(JSON.parse(stdout)).toEqual([]);
   });

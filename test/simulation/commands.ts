@@ -4,7 +4,10 @@ import { backupCluster, type BackupOptions, importFile } from '@etcd-kloset/back
 import { readSnapshotCatalog, verifyAllChangeLogs } from '@etcd-kloset/catalog';
 import { followCluster } from '@etcd-kloset/change-log';
 import {
+  buildNewClusterIncidentId,
   checkStore,
+  confirmIncidents,
+  findNewestSnapshot,
   EXTRA_BASE_FULL_EVERY_MS,
   EXTRA_BASE_LABELS,
   ignoreObjectError,
@@ -109,8 +112,8 @@ async function execute(world: World, event: HistoryEvent): Promise<unknown> {
         fullEveryMs: event.incremental ? 86_400_000 : undefined,
         verifyChangeLog: event.verifyChangeLog,
       });
-    case 'backup --new-cluster':
-      return world.declaredSnapshotIds.add((await backUp(world, { isNewCluster: true })).id);
+    case 'confirm a new cluster':
+      return world.declaredSnapshotIds.add((await confirmNewClusterAndBackUp(world)).id);
     case 'backup of another cluster':
       return backUp(world, {});
     case 'import':
@@ -185,6 +188,16 @@ export function backUp(world: World, options: Partial<BackupOptions>): Promise<S
     warn,
     ...options,
   });
+}
+
+/** Confirms with the writer key that the name belongs to the etcd that is backed up next. */
+export async function confirmNewClusterAndBackUp(world: World): Promise<SnapshotSummary> {
+  const { primary } = world.stores;
+  const cluster = primary.cluster(primary.keys.writer);
+  const newest = await findNewestSnapshot(cluster, ({ source }) => source === 'cluster');
+  if (newest !== undefined)
+    await confirmIncidents(cluster, [buildNewClusterIncidentId(newest.lastUnambiguousId ?? newest.id)]);
+  return backUp(world, {});
 }
 
 /** An undated file counts as taken now, like one that was just downloaded. */

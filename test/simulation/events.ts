@@ -85,7 +85,7 @@ const GENERATORS = {
       inBackground: inBackground(random),
     }),
   ],
-  'backup --new-cluster': [0.7, () => ({})],
+  'confirm a new cluster': [0.7, () => ({})],
   'backup of another cluster': [1, () => ({})],
   import: [
     3,

@@ -86,9 +86,10 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the API', ([pr
     const metrics = await (await fetch(`${system.api.url}/metrics`, { headers: authorize('viewer') })).text();
     expect(metrics).toContain('cluster="shop",label_team="red",cluster_labels=",team=red,"');
     expect(metrics).toMatch(/^kloset_cluster_healthy\{cluster="shop".* 0$/m);
-    await call(system.api, 'acknowledgeProblem', 204, {
+    const { items } = (await call(system.api, 'listOpenProblems', 200)).body;
+    await call(system.api, 'confirmIncidents', 200, {
       params: { cluster: 'shop' },
-      body: { problem: data.problem },
+      body: { incidents: [items.find(({ id }) => id === data.problem)!.incident!] },
     });
     await readIncidentEvent('viewer', 'problem.resolved', code);
     const incidents = await until(
@@ -130,7 +131,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the API', ([pr
   it('lets a requester back up, but neither download nor confirm a new cluster', async () => {
     const request = { key: 'requester', params: { cluster: 'shop' } } as const;
     await call(system.api, 'requestBackup', 202, request);
-    await call(system.api, 'requestBackup', 403, { ...request, body: { newCluster: true } });
+    await call(system.api, 'confirmIncidents', 403, { ...request, body: { incidents: ['new-cluster/a'] } });
     expect(await download('requester')).toBe(403);
   });
 

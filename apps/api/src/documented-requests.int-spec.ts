@@ -33,7 +33,7 @@ const MALFORMED = ['http.malformed', 'http.bad-parameter', 'http.bad-body', 'htt
  * letter, key, ticket, session, problem, provider or snapshot from an example exists.
  */
 const REFUSED =
-  'createCluster deleteCluster patchCluster putCluster checkJoin joinCluster acknowledgeProblem confirmIncidents retryJob retryCopy buildRestoreManifest downloadWithTicket createTemporaryKey deriveChunkKeys queryStoredObjects readStoredObject recordStoreAccess retrieveStoredObject pauseSchedule retryDeadLetter testWebhook beginOpenId beginSession finishOpenId'.split(
+  'createCluster deleteCluster patchCluster putCluster checkJoin joinCluster confirmIncidents retryJob retryCopy buildRestoreManifest downloadWithTicket createTemporaryKey deriveChunkKeys queryStoredObjects readStoredObject recordStoreAccess retrieveStoredObject pauseSchedule retryDeadLetter testWebhook beginOpenId beginSession finishOpenId'.split(
     ' ',
   );
 

@@ -208,11 +208,11 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
     expect(forOperator[0]!.command).toContain(`--store ${store.url} `);
     const { items } = (await call(api, 'listOpenProblems', 200, { key: 'green-admin' })).body;
     expect(items).toEqual([]);
-    const request = { params: { cluster: 'fresh' }, body: { problem: problem!.id } };
-    await call(api, 'acknowledgeProblem', 404, { ...request, params: { cluster: 'late' } });
-    await call(api, 'acknowledgeProblem', 204, { ...request, key: 'red-operator' });
+    const request = { params: { cluster: 'fresh' }, body: { incidents: [problem!.incident!] } };
+    await call(api, 'confirmIncidents', 404, { ...request, params: { cluster: 'late' } });
+    await call(api, 'confirmIncidents', 200, { ...request, key: 'red-operator' });
     expect(await titles(1)).toEqual(['[RESOLVED] Mass deletion (cluster "fresh").']);
-    await call(api, 'acknowledgeProblem', 404, request);
+    await call(api, 'confirmIncidents', 200, request);
     await take('pager', 2);
   });
 

@@ -119,9 +119,9 @@ await describeWith(requireRedis(), 'store maintenance over the API', (program) =
     const error = new KlosetError('order.not-authentic', 'It was not signed.', {});
     const [job, answer] = await Promise.all([
       obeyOne(() => Promise.reject(error)),
-      call(api, 'acceptRetention', 503, { params: CLUSTER, body: { snapshot: ids[4]! } }),
+      call(api, 'unpinSnapshot', 503, { params: { snapshot: ids[4]! } }),
     ]);
-    expect([job.task, answer.body.code]).toEqual(['accept', 'order.not-authentic']);
+    expect([job.task, answer.body.code]).toEqual(['unpin', 'order.not-authentic']);
   });
 
   it('shows the last runs, and starts a run on request', async () => {

@@ -73,7 +73,7 @@ await describeWith(requireEtcd(), 'the release archive and the Debian package', 
 
   it('includes the Node, native code and worker threads that a backup and a restore need', async () => {
     expect(await kloset('init', 's', '--generate-identity', 'me.key')).toMatchObject({ code: 0 });
-    const owner = ['--store', 's', '--identity-file', 'me.key'];
+    const owner = ['--store', 's', '--key-file', 'me.key'];
     expect(await kloset('import', original, ...owner, '--cluster', 'c')).toMatchObject({ code: 0 });
     expect(await kloset('restore', 'latest', ...owner, '--output', 'restored.db')).toMatchObject({ code: 0 });
     expect(statSync(path.join(folder, 'restored.db')).size % 512).toBe(32);
@@ -81,7 +81,7 @@ await describeWith(requireEtcd(), 'the release archive and the Debian package', 
   });
 
   it('has the files that etcd3 and ssh2-sftp-client read when they are loaded', async () => {
-    const owner = ['--store', 'drilled', '--identity-file', 'drilled.key'];
+    const owner = ['--store', 'drilled', '--key-file', 'drilled.key'];
     await kloset('init', 'drilled', '--generate-identity', 'drilled.key');
     await kloset('import', original, ...owner, '--cluster', 'c');
     const programs = ['--etcd', tools.etcd, '--etcdutl', tools.etcdutl!];

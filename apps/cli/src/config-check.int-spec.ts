@@ -93,21 +93,21 @@ it('services notify tests one webhook or all, and fails if one of them does', as
   }
 });
 
-describe('config check', () => {
+describe('services check', () => {
   it('reports problems with their line numbers, as text and as JSON', async () => {
     await writeFile(at('wrong.yaml'), 'stores:\n  main: { urll: /srv }\n');
     const { code, stdout, stderr } = await runCli(['services', 'check', '--config', at('wrong.yaml')]);
     expect([code, stderr]).toEqual([1, '']);
     expect(stdout).toContain('line 2, column 11: stores.main.urll is not a key here. Did you mean url?');
     const { problems } = JSON.parse(
-      (await runCli(['config', 'check', at('wrong.yaml'), '--json'])).stdout,
+      (await runCli(['services', 'check', at('wrong.yaml'), '--json'])).stdout,
     ) as Document;
     expect(problems).toContainEqual(expect.objectContaining({ path: 'stores.main.urll', line: 2 }));
   });
 
   it('rejects a retention rule that keeps nothing, which earlier releases accepted', async () => {
     await writeFile(at('zero.yaml'), 'stores:\n  main: { url: /m, retention: { keepWithin: 0d } }\n');
-    const { code, stdout } = await runCli(['config', 'check', at('zero.yaml')]);
+    const { code, stdout } = await runCli(['services', 'check', at('zero.yaml')]);
     expect(code).toBe(1);
     expect(stdout).toContain('line 2, column 20: stores.main.retention keeps nothing');
   });
@@ -118,7 +118,7 @@ describe('config check', () => {
       at('odd.yaml'),
       `stores: { main: { url: /m } }\nclusters:\n  Größe: ${cluster}\n  Gro\u0308ße: ${cluster}\n`,
     );
-    const { code, stderr } = await runCli(['config', 'check', at('odd.yaml')], {
+    const { code, stderr } = await runCli(['services', 'check', at('odd.yaml')], {
       ETCD_KLOSET_LOG_LEVLE: 'x',
     });
     expect(code).toBe(0);
@@ -128,18 +128,18 @@ describe('config check', () => {
 
   it('fails for an empty or missing file', async () => {
     await writeFile(at('empty.yaml'), '');
-    expect(await runCli(['config', 'check', at('empty.yaml')])).toMatchObject({
+    expect(await runCli(['services', 'check', at('empty.yaml')])).toMatchObject({
       code: 1,
       stdout: expect.stringContaining('The file is empty') as string,
     });
-    expect(await runCli(['config', 'check', at('nowhere.yaml')])).toMatchObject({
+    expect(await runCli(['services', 'check', at('nowhere.yaml')])).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('There is no configuration file') as string,
     });
   });
 });
 
-await describeWith(requireRedis(), 'config check --connect', (program) => {
+await describeWith(requireRedis(), 'services check --connect', (program) => {
   let redis: RedisServer;
   let etcd: EtcdCluster;
   beforeAll(async () => {
@@ -147,7 +147,7 @@ await describeWith(requireRedis(), 'config check --connect', (program) => {
       RedisServer.start(program, { password: 'of-redis' }),
       EtcdCluster.start({ auth: true }),
     ]);
-    const owner = ['--store', at('store'), '--identity-file', at('identity')];
+    const owner = ['--store', at('store'), '--key-file', at('identity')];
     expect(await runCli(['init', at('store'), '--generate-identity', at('identity')])).toMatchObject({
       code: 0,
     });
@@ -179,7 +179,7 @@ webhooks:
       ROOT_PASSWORD: `${ROOT.password}\n`,
       READER_PASSWORD: READER.password,
     };
-    const words = ['config', 'check', at('services.yaml'), '--connect'];
+    const words = ['services', 'check', at('services.yaml'), '--connect'];
     const { code, stdout } = await runCli([...words, '--json'], environment);
     expect(code).toBe(1);
     const { reached } = JSON.parse(stdout) as Document;
@@ -248,14 +248,14 @@ webhooks:
   });
 
   it('reports a writer key that is limited to one cluster', async () => {
-    const owner = ['--store', at('store'), '--identity-file', at('identity')];
+    const owner = ['--store', at('store'), '--key-file', at('identity')];
     await runCli(['keys', 'writer', ...owner, '--cluster', 'prod', '--output', at('of-prod')]);
     const check = async (clusters: string): Promise<Result> => {
       await writeFile(
         at('narrow.yaml'),
         `stores: { main: { url: store, writerKeyFile: of-prod } }\n${clusters}`,
       );
-      return runCli(['config', 'check', at('narrow.yaml'), '--connect'], { REDIS_URL: redis.url });
+      return runCli(['services', 'check', at('narrow.yaml'), '--connect'], { REDIS_URL: redis.url });
     };
     const alone = await check('');
     expect(alone.code).toBe(0);
@@ -276,7 +276,7 @@ webhooks:
     const secured = await RedisServer.start(program, { args: [...args, '--tls-ca-cert-file', ca] });
     const tls = `{ caFile: ${ca}, certFile: ${cert}, keyFile: ${key} }`;
     await writeFile(at('tls.yaml'), `redis: { url: 'rediss://localhost:${port}', tls: ${tls} }\n`);
-    const { stdout } = await runCli(['config', 'check', at('tls.yaml'), '--connect']);
+    const { stdout } = await runCli(['services', 'check', at('tls.yaml'), '--connect']);
     await secured.stop();
     expect(stdout).toMatch(/^ok {6}redis$/m);
   });

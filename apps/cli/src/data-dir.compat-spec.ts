@@ -17,7 +17,7 @@ await describeWith(
       folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-releases-'));
       program = await buildProgram();
       await program.runAndParseJson(['init', at('store'), '--generate-identity', at('me.key')]);
-      owner = ['--store', at('store'), '--identity-file', at('me.key')];
+      owner = ['--store', at('store'), '--key-file', at('me.key')];
       for (const version of ['3.6', '3.7'] as const) {
         const cluster = await EtcdCluster.start({ version });
         try {

@@ -41,7 +41,7 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
     const [built, files] = await Promise.all([buildProgram(), copySnapshotFixtures(folder)]);
     program = built;
     await program.runAndParseJson(['init', at('store'), '--generate-identity', at('me.key')]);
-    owner = ['--store', at('store'), '--identity-file', at('me.key')];
+    owner = ['--store', at('store'), '--key-file', at('me.key')];
     await program.runAndParseJson(['import', files.tiny, ...owner, '--cluster', 'plain']);
     kubernetes = await program.runAndParseJson([
       'import',

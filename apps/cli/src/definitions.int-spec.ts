@@ -27,10 +27,10 @@ describe('definitions of clusters', () => {
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-definitions-'));
     await program.runAndParseJson(['init', at('store'), '--generate-identity', at('me.key')]);
     await program.runAndParseJson([
-      ...['keys', 'writer', '--store', at('store'), '--identity-file', at('me.key')],
+      ...['keys', 'writer', '--store', at('store'), '--key-file', at('me.key')],
       ...['--output', at('writer.key')],
     ]);
-    await program.runAndParseJson(['definitions', 'key', '--output', at('signing.key')]);
+    await program.runAndParseJson(['services', 'signing-key', '--output', at('signing.key')]);
   });
   afterAll(() => {
     program.removeTemporaryBuild();
@@ -53,7 +53,7 @@ describe('definitions of clusters', () => {
   }
   const sign = (...more: string[]) =>
     program.run([
-      ...['definitions', 'sign', '--store', at('store'), '--writer-key-file', at('writer.key')],
+      ...['services', 'sign', '--store', at('store'), '--key-file', at('writer.key')],
       ...['--signing-key-file', at('signing.key'), ...more],
     ]);
 
@@ -95,7 +95,7 @@ describe('definitions of clusters', () => {
 
   it('cannot be signed with the public key', async () => {
     const ended = await program.run([
-      ...['definitions', 'sign', '--store', at('store'), '--writer-key-file', at('writer.key')],
+      ...['services', 'sign', '--store', at('store'), '--key-file', at('writer.key')],
       ...['--signing-key-file', at('signing.key.pub')],
     ]);
     expect(ended).toMatchObject({

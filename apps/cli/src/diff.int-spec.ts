@@ -84,7 +84,7 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
     live = ['--endpoints', cluster.endpoints[0]!];
     const identity = path.join(folder, 'me.key');
     await program.runAndParseJson(['init', path.join(folder, 'store'), '--generate-identity', identity]);
-    owner = ['--store', path.join(folder, 'store'), '--identity-file', identity];
+    owner = ['--store', path.join(folder, 'store'), '--key-file', identity];
     for (let i = 0; i < 2; i++) {
       await write(client);
       await client.put('/text', i === 0 ? MEGABYTE : MEGABYTE.replace(/text\n$/, 'words\n'));
@@ -294,13 +294,7 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
   it('exits with 2 on a failure, so that a failure never looks like a difference', async () => {
     const fail = async (...words: readonly string[]): Promise<void> =>
       expect(await program.run(['diff', ...words])).toMatchObject({ code: 2, stdout: '' });
-    await fail(
-      snapshots[0]!,
-      snapshots[1]!,
-      ...owner.slice(0, 2),
-      '--identity-file',
-      path.join(folder, 'no.key'),
-    );
+    await fail(snapshots[0]!, snapshots[1]!, ...owner.slice(0, 2), '--key-file', path.join(folder, 'no.key'));
     await fail(snapshots[0]!, 'live', ...owner, '--endpoints', '127.0.0.1:1');
     await fail(snapshots[0]!, snapshots[1]!, 'no-such-key', ...owner);
     await fail(snapshots[0]!, 'no-such-file', ...owner);

@@ -22,7 +22,7 @@ await describeWith(tools, 'drill', ([etcd, { programs }]) => {
     program = built;
     try {
       await program.runAndParseJson(['init', at('store'), '--generate-identity', at('me.key')]);
-      owner = ['--store', at('store'), '--identity-file', at('me.key')];
+      owner = ['--store', at('store'), '--key-file', at('me.key')];
       await cluster.etcdctl(['put', 'app/a', '1']);
       for (const name of ['one', 'two']) {
         const [endpoint] = cluster.endpoints as [string];
@@ -30,7 +30,7 @@ await describeWith(tools, 'drill', ([etcd, { programs }]) => {
       }
       const [endpoint] = cluster.endpoints as [string];
       await program.runAndParseJson(['init', at('other'), '--generate-identity', at('other.key')]);
-      other = ['--store', at('other'), '--identity-file', at('other.key')];
+      other = ['--store', at('other'), '--key-file', at('other.key')];
       await program.runAndParseJson(['backup', ...other, '--cluster', 'mixed', '--endpoints', endpoint]);
       await cluster.etcdctl(['del', '', '--from-key']);
       await program.runAndParseJson(['backup', ...other, '--cluster', 'emptied', '--endpoints', endpoint]);
@@ -117,7 +117,7 @@ await describeWith(tools, 'drill', ([etcd, { programs }]) => {
           /mixed may refer to two clusters.*\nName the snapshot that you mean/,
         ) as string,
       });
-    for (const words of [['log', 'app/b'], ['moments']])
+    for (const words of [['log', 'app/b'], ['restore-points']])
       expect(await program.run([...words, ...mixed])).toMatchObject({
         code: 0,
         stderr: expect.stringContaining('warning: mixed may refer to two clusters') as string,

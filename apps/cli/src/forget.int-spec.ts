@@ -37,12 +37,7 @@ beforeEach(() => {
       utimesSync(path.join(clusters, cluster, 'snapshots', id), time, time);
     }
   }
-  maintenanceOptions = [
-    '--store',
-    path.join(folder, 'store'),
-    '--keeper-key-file',
-    path.join(folder, 'keeper.key'),
-  ];
+  maintenanceOptions = ['--store', path.join(folder, 'store'), '--key-file', path.join(folder, 'keeper.key')];
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
@@ -86,7 +81,7 @@ describe('retention in a store from an earlier release', () => {
     ]);
     expect(pruned.clusters.map(({ removed }) => removed).flat()).toEqual([first]);
     expect(await listed('--forgotten')).toEqual([]);
-    const identity = ['--identity-file', path.join(folder, 'identity.txt')];
+    const identity = ['--key-file', path.join(folder, 'identity.txt')];
     const whole = await program.run([
       'check',
       '--store',
@@ -150,13 +145,8 @@ describe('retention in a store from an earlier release', () => {
   });
 
   it('refuses a writer key', async () => {
-    const writer = [
-      '--store',
-      path.join(folder, 'store'),
-      '--writer-key-file',
-      path.join(folder, 'writer.key'),
-    ];
-    for (const words of [['forget', '--keep-last', '1'], ['prune'], ['unpin', first]]) {
+    const writer = ['--store', path.join(folder, 'store'), '--key-file', path.join(folder, 'writer.key')];
+    for (const words of [['forget', '--keep-last', '1'], ['prune'], ['pin', '--undo', first]]) {
       const refused = await program.run([...words, ...writer]);
       expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('A writer key was given')]);
     }

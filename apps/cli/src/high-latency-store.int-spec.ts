@@ -55,7 +55,7 @@ await describeWith(
       const identity = path.join(folder, `${name}.key`);
       const writer = path.join(folder, `${name}-writer.key`);
       await json(['init', url, '--generate-identity', identity]);
-      await json(['keys', 'writer', '--store', url, '--identity-file', identity, '--output', writer]);
+      await json(['keys', 'writer', '--store', url, '--key-file', identity, '--output', writer]);
       const proxy = await TcpProxy.start(server.port);
       try {
         proxy.setLinkSpeed({ delayMs: DELAY_MS });
@@ -63,7 +63,7 @@ await describeWith(
           .replace(`:${server.port}/`, `:${proxy.port}/`)
           .replace(/known-hosts=[^&]*/, `fingerprint=${encodeURIComponent(server.fingerprint)}`);
         const { proof } = await json<SnapshotDocument>([
-          ...['backup', '--store', far, '--writer-key-file', writer, '--cluster', 'prod'],
+          ...['backup', '--store', far, '--key-file', writer, '--cluster', 'prod'],
           ...['--endpoints', cluster.endpoints[0]!],
         ]);
         expect(proof).toBe('proven');
@@ -95,7 +95,7 @@ await describeWith(
 
     it('can be restored on the other members with the printed command', async () => {
       const at = (name: string): string => path.join(folder, name);
-      const owner = ['--store', server.url('restored'), '--identity-file', at('restored.key')];
+      const owner = ['--store', server.url('restored'), '--key-file', at('restored.key')];
       await json(['init', server.url('restored'), '--generate-identity', at('restored.key')]);
       await json(['backup', ...owner, '--cluster', 'prod', '--endpoints', cluster.endpoints[0]!]);
       const { otherMembers } = await json<{ otherMembers: { command: string }[] }>([

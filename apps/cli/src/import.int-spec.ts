@@ -43,7 +43,7 @@ await describeWith(requireEtcd(), 'importing files of a real etcd', (tools: Etcd
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-import-'));
     [program] = await Promise.all([buildProgram(), makeFiles()]);
     await program.runAndParseJson(['init', at('store'), '--generate-identity', at('me.key')]);
-    owner = ['--store', at('store'), '--identity-file', at('me.key')];
+    owner = ['--store', at('store'), '--key-file', at('me.key')];
   });
   afterAll(() => {
     program.removeTemporaryBuild();
@@ -113,7 +113,7 @@ await describeWith(requireEtcd(), 'importing files of a real etcd', (tools: Etcd
     expect([first.cluster, second.cluster, second.parent]).toEqual(['Größe', 'Größe', first.snapshot]);
     for (const words of [composed!, apart!]) {
       expect(await program.runAndParseJson<unknown[]>(['snapshots', ...words])).toHaveLength(2);
-      expect(await program.runAndParseJson(['stats', ...words])).toMatchObject({
+      expect(await program.runAndParseJson(['snapshots', '--sizes', ...words])).toMatchObject({
         clusters: [{ snapshots: 2 }],
       });
     }

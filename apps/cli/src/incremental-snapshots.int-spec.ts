@@ -24,7 +24,7 @@ await describeWith(tools, 'incremental snapshots', ([etcdTools, moto]) => {
   let full: SnapshotDocument;
   let incremental: SnapshotDocument;
   const at = (...names: string[]): string => path.join(folder, ...names);
-  const owner = (): string[] => ['--identity-file', at('me.key')];
+  const owner = (): string[] => ['--key-file', at('me.key')];
   const json = <T>(...words: readonly string[]): Promise<T> =>
     program.runAndParseJson<T>([...words, ...owner()], { env: server.credentials });
   const backUp = (): Promise<SnapshotDocument> =>

@@ -115,7 +115,7 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
       await cluster.stop();
     }
     await program.runAndParseJson(['init', store, '--generate-identity', identity]);
-    owner = ['--store', store, '--identity-file', identity];
+    owner = ['--store', store, '--key-file', identity];
     const [, secret] = /"secretbox":.*?"secret":"([^"]+)"/.exec(JSON.stringify(ENCRYPTED.config))!;
     const machine = path.join(folder, 'controlplane.yaml');
     writeFileSync(machine, `version: v1alpha1\ncluster:\n  secretboxEncryptionSecret: ${secret}\n`);

@@ -18,7 +18,7 @@ describe('invalid input', () => {
     const at = (name: string): string => path.join(folder, name);
     await program.runAndParseJson(['init', at('s'), '--generate-identity', at('me.key')]);
     await program.runAndParseJson(['init', at('other'), '--generate-identity', at('other.key')]);
-    const owner = ['--store', at('s'), '--identity-file', at('me.key')];
+    const owner = ['--store', at('s'), '--key-file', at('me.key')];
     await program.runAndParseJson(['keys', 'writer', ...owner, '--output', at('w.key')]);
     await program.runAndParseJson([
       'keys',
@@ -29,7 +29,7 @@ describe('invalid input', () => {
       '--output',
       at('prod.key'),
     ]);
-    await program.runAndParseJson(['keys', 'keeper', ...owner, '--output', at('k.key')]);
+    await program.runAndParseJson(['keys', 'maintenance', ...owner, '--output', at('k.key')]);
     writeFileSync(at('passphrase'), 'wrong\n', { mode: 0o600 });
     writeFileSync(at('file'), 'x'.repeat(512 + 32));
     writeFileSync(at('later'), 'x');
@@ -45,9 +45,9 @@ describe('invalid input', () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  const backup = 'backup --store s --cluster c --writer-key-file w.key';
-  const imported = 'import file --store s --cluster c --writer-key-file w.key';
-  const restore = 'restore latest --store s --identity-file me.key';
+  const backup = 'backup --store s --cluster c --key-file w.key';
+  const imported = 'import file --store s --cluster c --key-file w.key';
+  const restore = 'restore latest --store s --key-file me.key';
 
   it.each([
     ['', 2, 'Usage: etcd-kloset COMMAND'],
@@ -61,12 +61,12 @@ describe('invalid input', () => {
     ['snapshots extra --store s', 2, 'too many arguments'],
     ['import --store s', 2, "missing required argument 'FILE'"],
     [
-      'api-key --name a --role root',
+      'services api-key --name a --role root',
       2,
       '--role root is not one of: viewer, requester, reader, operator, admin, join',
     ],
-    ['api-key --name a/b --role viewer', 2, '--name a/b is not a valid name: use up to 64 letters'],
-    ['api-key --role viewer', 2, '--name is missing'],
+    ['services api-key --name a/b --role viewer', 2, '--name a/b is not a valid name: use up to 64 letters'],
+    ['services api-key --role viewer', 2, '--name is missing'],
     ['completion tcsh', 2, 'no completion for "tcsh"'],
 
     ['init', 2, 'The location of the new store is missing'],
@@ -87,29 +87,17 @@ describe('invalid input', () => {
 
     ['snapshots', 2, '--store is missing'],
     ['snapshots --store s', 2, 'No key was given'],
-    ['snapshots --store nothing --writer-key-file w.key', 1, 'does not exist'],
-    ['snapshots --store full --writer-key-file w.key', 1, 'is not a store'],
-    ['snapshots --store other --writer-key-file w.key', 1, 'belongs to store'],
-    ['snapshots --store other --identity-file me.key', 1, 'does not open with the identity'],
+    ['snapshots --store nothing --key-file w.key', 1, 'does not exist'],
+    ['snapshots --store full --key-file w.key', 1, 'is not a store'],
+    ['snapshots --store other --key-file w.key', 1, 'belongs to store'],
+    ['snapshots --store other --key-file me.key', 1, 'does not open with the identity'],
     ['snapshots --store s --passphrase-file passphrase', 1, 'give one with --key-file'],
-    ['snapshots --store s --writer-key-file k.key', 1, 'holds a maintenance key, but a writer key is needed'],
-    [
-      'snapshots --store s --writer-key-file me.key',
-      1,
-      'age identity file, but a writer or maintenance key is needed',
-    ],
-    ['snapshots --store s --writer-key-file prod.key --cluster c', 1, 'valid only for the cluster "prod"'],
-    ['snapshots --store s --writer-key-file w.key --label x', 2, '--label x is not KEY=VALUE'],
+    ['snapshots --store s --key-file prod.key --cluster c', 1, 'valid only for the cluster "prod"'],
+    ['snapshots --store s --key-file w.key --label x', 2, '--label x is not KEY=VALUE'],
 
-    ['backup --store s --writer-key-file w.key', 2, '--cluster is missing'],
-    [
-      'backup --store s --cluster c --keeper-key-file k.key',
-      1,
-      'maintenance key was given, which cannot back up',
-    ],
+    ['backup --store s --key-file w.key', 2, '--cluster is missing'],
     ['backup --store s --cluster c --key-file k.key', 1, 'maintenance key was given, which cannot back up'],
     ['prune --store s --key-file w.key', 1, 'writer key was given, which cannot forget or prune'],
-    ['prune --store s --keeper-key-file w.key', 1, 'holds a writer key, but a maintenance key is needed'],
     ['show latest --store s --key-file w.key', 1, 'there is no snapshot in'],
     ['snapshots --store s --key-file w.key --key-file prod.key', 2, 'Two writer keys are given'],
     ['snapshots --store s --key-file passphrase', 1, 'is neither an identity nor a comment'],
@@ -135,17 +123,17 @@ describe('invalid input', () => {
     [`${backup} --endpoints 127.0.0.1:1`, 1, 'refuses connections'],
     [`${backup} --endpoints 127.0.0.1:1 --cacert nothing`, 1, 'nothing cannot be read'],
 
-    ['import nothing --store s --cluster c --writer-key-file w.key', 1, 'nothing cannot be opened'],
-    ['import full --store s --cluster c --writer-key-file w.key', 1, 'there is no file in the folder full'],
-    ['import later --store s --cluster c --writer-key-file w.key', 2, 'is in the future'],
+    ['import nothing --store s --cluster c --key-file w.key', 1, 'nothing cannot be opened'],
+    ['import full --store s --cluster c --key-file w.key', 1, 'there is no file in the folder full'],
+    ['import later --store s --cluster c --key-file w.key', 2, 'is in the future'],
     [imported, 1, 'file is not an etcd database: it does not start with a bbolt header'],
     [`${imported} --time 20260501`, 2, '--time 20260501 is not a time'],
-    ['import some --store s --cluster c --writer-key-file w.key --time 2026-05-01', 2, 'some is a folder'],
+    ['import some --store s --cluster c --key-file w.key --time 2026-05-01', 2, 'some is a folder'],
     [`${imported} --time tomorrow`, 2, '--time tomorrow is not a time'],
     [`${imported} --time 2026-02-30`, 2, 'is not a time that exists'],
     [`${imported} --time 9999-01-01`, 2, 'is in the future'],
 
-    ['restore latest --store s --identity-file me.key', 2, 'The restore target is missing'],
+    ['restore latest --store s --key-file me.key', 2, 'The restore target is missing'],
     [`${restore} --output x --data-dir y`, 2, 'exclude each other'],
     [`${restore} --output -`, 2, '--output - is not standard output'],
     [`${restore} --output x --name m1`, 2, '--name applies only to a data directory'],
@@ -159,28 +147,23 @@ describe('invalid input', () => {
     ],
     [`${restore} --output x`, 1, 'there is no snapshot in'],
     ['restore latest --store s --output x', 2, 'No key was given'],
-    ['restore latest --store s --output x --writer-key-file w.key', 1, "this needs the owner's key"],
-    ['show latest --store s --writer-key-file w.key', 1, 'there is no snapshot in'],
+    ['restore latest --store s --output x --key-file w.key', 1, "this needs the owner's key"],
 
     ['check', 2, '--store is missing'],
     ['check --store s --save-report', 2, '--save-report needs a key'],
     ['check --store s --read-data', 2, 'No key was given'],
-    ['check --store s --read-data --writer-key-file w.key', 1, "this needs the owner's key"],
+    ['check --store s --read-data --key-file w.key', 1, "this needs the owner's key"],
     ['check --store nothing', 1, 'does not exist'],
-    ['status --store s --writer-key-file w.key --max-age 2', 2, '--max-age 2 is not a duration'],
-    ['status --store s --writer-key-file w.key', 1, 'There is no backup of any cluster'],
+    ['status --store s --key-file w.key --max-age 2', 2, '--max-age 2 is not a duration'],
+    ['status --store s --key-file w.key', 1, 'There is no backup of any cluster'],
 
-    ['keys add --store s --identity-file me.key', 2, 'No new owner is given'],
+    ['keys add --store s --key-file me.key', 2, 'No new owner is given'],
     ['keys add --store s --new-passphrase-file passphrase', 2, 'No key was given'],
-    ['keys add --store s --identity-file other.key --new-passphrase-file passphrase', 1, 'does not open'],
+    ['keys add --store s --key-file other.key --new-passphrase-file passphrase', 1, 'does not open'],
     ['keys remove nobody --store s', 1, 'No key file of the store begins with "nobody"'],
     ['keys remove me --store s', 1, 'the last key file'],
-    ['keys writer --store s --identity-file me.key', 2, '--output is missing'],
-    [
-      'keys writer --store s --identity-file me.key --output w.key',
-      1,
-      'exists already and is not overwritten',
-    ],
+    ['keys writer --store s --key-file me.key', 2, '--output is missing'],
+    ['keys writer --store s --key-file me.key --output w.key', 1, 'exists already and is not overwritten'],
   ])('%j exits with %d and prints %j', async (line, code, sentence) => {
     const words = line.split(' ').filter((word) => word !== '');
     const ended = await program.run(words, { cwd: folder });
@@ -214,7 +197,7 @@ describe('invalid input', () => {
       ['--passphrase-file', phrase],
       ['--passphrase-file', '/battery/staple'],
       ['--key-file', identity],
-      ['--identity-file', identity],
+      ['--key-file', identity],
     ] as const) {
       for (const json of [[], ['--json']]) {
         const ended = await program.run(['snapshots', '--store', 's', option, secret, ...json], {

@@ -103,7 +103,7 @@ describe('the keys of a store', () => {
       /^# created: .*\n# public key: age1pq1.*\nAGE-SECRET-KEY-PQ-1/,
     );
     for (const key of [
-      ['--identity-file', at('alice.key')],
+      ['--key-file', at('alice.key')],
       ['--passphrase-file', at('safe')],
     ]) {
       await expect(program.runAndParseJson(['snapshots', ...store(), ...key])).resolves.toEqual([]);
@@ -120,7 +120,7 @@ describe('the keys of a store', () => {
     expect(made.stdout).toMatch(/Keep these safe[\s\S]*the identity file .*classic\.key/);
     expect(made.stderr).toMatch(/warning: the key of classic is classic \(X25519\)/);
     const [, id] = /\n  id +(\S+)/.exec(made.stdout)!;
-    const words = ['keys', 'add', '--store', at('second'), '--identity-file', at('classic.key')];
+    const words = ['keys', 'add', '--store', at('second'), '--key-file', at('classic.key')];
     const added = await program.run([...words, '--new-passphrase-file', at('safe')]);
     expect(added.stdout).toContain(` With --store-id ${id!}, any other store is rejected.`);
     await program.runAndParseJson(['keys', 'remove', 'safe', ...words.slice(2)]);
@@ -134,24 +134,16 @@ describe('the keys of a store', () => {
 
   it('can be added and removed with an owner key, except the last one', async () => {
     const [added] = await program.runAndParseJson<MadeKeyFile[]>([
-      ...[
-        'keys',
-        'add',
-        ...store(),
-        '--identity-file',
-        at('alice.key'),
-        '--generate-identity',
-        at('bob.key'),
-      ],
+      ...['keys', 'add', ...store(), '--key-file', at('alice.key'), '--generate-identity', at('bob.key')],
     ]);
     expect(added).toMatchObject({ label: 'bob', postQuantum: true });
     await expect(
-      program.runAndParseJson(['snapshots', ...store(), '--identity-file', at('bob.key')]),
+      program.runAndParseJson(['snapshots', ...store(), '--key-file', at('bob.key')]),
     ).resolves.toEqual([]);
-    const bob = ['--identity-file', at('bob.key')];
+    const bob = ['--key-file', at('bob.key')];
     const ofAlice = await program.run([
       ...['keys', 'remove', 'alice', ...store()],
-      ...['--identity-file', at('alice.key')],
+      ...['--key-file', at('alice.key')],
     ]);
     expect(ofAlice).toMatchObject({
       code: 1,
@@ -159,7 +151,7 @@ describe('the keys of a store', () => {
     });
     const removed = await program.run(['keys', 'remove', 'alice', ...store(), ...bob]);
     expect(removed).toMatchObject({ code: 0, stderr: expect.stringContaining('still has them') as string });
-    const gone = await program.run(['snapshots', ...store(), '--identity-file', at('alice.key')]);
+    const gone = await program.run(['snapshots', ...store(), '--key-file', at('alice.key')]);
     expect(gone).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('opens with the identity') as string,
@@ -175,7 +167,7 @@ describe('the keys of a store', () => {
     await program.runAndParseJson(['init', at('dead'), '--generate-identity', at('eve.key')]);
     const [left] = readdirSync(at('dead/keys'));
     copyFileSync(at(`dead/keys/${left!}`), at(`sixth/keys/${left!}`));
-    const keys = ['--identity-file', at('dan.key'), '--identity-file', at('eve.key')];
+    const keys = ['--key-file', at('dan.key'), '--key-file', at('eve.key')];
     const ended = await program.run(['keys', 'remove', 'dan', '--store', at('sixth'), ...keys]);
     expect(ended).toMatchObject({
       code: 1,
@@ -212,7 +204,7 @@ describe('the keys of a store', () => {
   });
 
   it('for writing and maintenance are private files, and never overwritten', async () => {
-    const owner = [...store(), '--identity-file', at('bob.key')];
+    const owner = [...store(), '--key-file', at('bob.key')];
     for (const role of ['writer', 'keeper']) {
       await program.runAndParseJson(['keys', role, ...owner, '--output', at(role)]);
       expect(statSync(at(role)).mode & 0o777).toBe(0o600);
@@ -227,7 +219,7 @@ describe('the keys of a store', () => {
 
   it.each(['maintenance', 'keeper'])('for maintenance are created by `keys %s`', async (command) => {
     const file = at(`from-${command}.key`);
-    const owner = [...store(), '--identity-file', at('bob.key')];
+    const owner = [...store(), '--key-file', at('bob.key')];
     expect(await program.runAndParseJson(['keys', command, ...owner, '--output', file])).toMatchObject({
       role: 'keeper',
     });
@@ -236,12 +228,12 @@ describe('the keys of a store', () => {
 
   it('cause a warning if other users can read them', async () => {
     writeFileSync(at('open'), readFileSync(at('writer')), { mode: 0o644 });
-    const ended = await program.run(['snapshots', ...store(), '--writer-key-file', at('open')]);
+    const ended = await program.run(['snapshots', ...store(), '--key-file', at('open')]);
     expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining('chmod 600') as string });
   });
 
   describe('after a rotation,', () => {
-    const keyFor = (name: string): string[] => ['--identity-file', at(`${name}.key`)];
+    const keyFor = (name: string): string[] => ['--key-file', at(`${name}.key`)];
     const rotated = (): string[] => ['--store', at('rotated')];
     const file = (name: string): string => at(`of-${name}`);
     const readPublicKey = (name: string): string =>
@@ -278,7 +270,7 @@ describe('the keys of a store', () => {
       expect(listed).toMatch(/epoch-2-\S+ +the key of any remaining owner +intact, from 20/);
       expect(listed).toMatch(/writer-1 +writer key, epoch 1, created 20.* REPLACED/);
       expect(listed).toMatch(/writer-2 +writer key, epoch 2, created 20.* newest/);
-      const pruning = ['prune', ...rotated(), '--keeper-key-file'];
+      const pruning = ['prune', ...rotated(), '--key-file'];
       const late = await program.run([...pruning, file('keeper-1')]);
       expect(late).toMatchObject({
         code: 0,
@@ -294,7 +286,7 @@ describe('the keys of a store', () => {
     it('an expired maintenance key deletes nothing, and the error says why', async () => {
       expect(await rotate(...keyFor('ann'))).toMatchObject({ code: 0 });
       for (const words of [['forget', '--keep-last', '1'], ['prune']]) {
-        const refused = await program.run([...words, ...rotated(), '--keeper-key-file', file('keeper-1')]);
+        const refused = await program.run([...words, ...rotated(), '--key-file', file('keeper-1')]);
         expect([refused.code, refused.stderr]).toEqual([
           1,
           expect.stringMatching(
@@ -320,7 +312,14 @@ describe('the keys of a store', () => {
       });
       for (const key of [keyFor('ann'), keyFor('ben'), ['--passphrase-file', at('safe')]]) {
         const made = await program.runAndParseJson<{ epoch: number }>([
-          ...['keys', 'keeper', ...rotated(), ...key, '-o', file(`keeper-${key[1]!.replaceAll('/', '-')}`)],
+          ...[
+            'keys',
+            'maintenance',
+            ...rotated(),
+            ...key,
+            '-o',
+            file(`keeper-${key[1]!.replaceAll('/', '-')}`),
+          ],
         ]);
         expect(made.epoch).toBe(4);
       }

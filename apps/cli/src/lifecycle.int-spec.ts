@@ -32,9 +32,9 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
     const identity = path.join(folder, 'me.key');
     const writerKey = path.join(folder, 'writer.key');
     await program.runAndParseJson(['init', store, '--generate-identity', identity]);
-    owner = ['--store', store, '--identity-file', identity];
+    owner = ['--store', store, '--key-file', identity];
     await program.runAndParseJson(['keys', 'writer', ...owner, '--output', writerKey]);
-    writer = ['--store', store, '--writer-key-file', writerKey];
+    writer = ['--store', store, '--key-file', writerKey];
   });
 
   afterAll(() => {
@@ -249,7 +249,6 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
       readonly total: { bytes: { streamed: number; kept: number }; objects: number };
     }
     const { clusters, total } = await program.runAndParseJson<Stats>(['snapshots', '--sizes', ...writer]);
-    expect(await program.runAndParseJson(['stats', ...writer])).toEqual({ clusters, total });
     expect(clusters.map(({ cluster }) => cluster)).toEqual(['kubernetes', 'live', 'secured', 'tiny']);
     const sizes = readdirSync(path.join(folder, 'store'), { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
@@ -353,8 +352,8 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
     chmodSync(recordFile, 0o600);
     writeFileSync(recordFile, 'rotten');
     const keys = owner.slice(2);
-    for (const command of ['snapshots', 'stats']) {
-      const ended = await program.run([command, '--store', copy, ...keys]);
+    for (const command of [['snapshots'], ['snapshots', '--sizes']]) {
+      const ended = await program.run([...command, '--store', copy, ...keys]);
       expect(ended).toMatchObject({ code: 1, stderr: expect.stringContaining(snapshot) as string });
       expect(ended.stdout).toContain('kubernetes');
     }

@@ -21,8 +21,8 @@ afterAll(() => {
 
 describe('a store of an earlier release that loses its oldest files', () => {
   const store = ['--store', '/'];
-  const owner = (): string[] => [...store, '--identity-file', at('identity.txt')];
-  const writer = (): string[] => [...store, '--writer-key-file', at('writer.key')];
+  const owner = (): string[] => [...store, '--key-file', at('identity.txt')];
+  const writer = (): string[] => [...store, '--key-file', at('writer.key')];
   const roots = (): string[] =>
     readdirSync(at('store'), { recursive: true, encoding: 'utf8' }).filter((name) =>
       /^(kloset|keys.*age)/.test(name),
@@ -49,7 +49,7 @@ describe('a store of an earlier release that loses its oldest files', () => {
     cpSync(at('store'), at('moved'), { recursive: true });
     unlinkSync(at('moved/kloset.json'));
     for (const words of [
-      ['snapshots', '--store', at('moved'), '--writer-key-file', at('writer.key')],
+      ['snapshots', '--store', at('moved'), '--key-file', at('writer.key')],
       ['init', at('moved'), '--generate-identity', at('new.key')],
       ['copy', '--from', at('store'), '--to', at('moved')],
     ]) {

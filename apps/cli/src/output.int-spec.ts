@@ -20,7 +20,7 @@ await describeWith(requireEtcd(), 'the output of the program', () => {
     const store = path.join(folder, 'store');
     const identity = path.join(folder, 'me.key');
     await program.runAndParseJson(['init', store, '--generate-identity', identity]);
-    owner = ['--store', store, '--identity-file', identity];
+    owner = ['--store', store, '--key-file', identity];
     await program.runAndParseJson(['import', files.kubernetes, ...owner, '--cluster', 'c']);
   });
 
@@ -126,7 +126,7 @@ await describeWith(requireEtcd(), 'the output of the program', () => {
   });
 
   it('names an unknown cluster, in every command that takes one', async () => {
-    for (const words of [['snapshots'], ['stats'], ['check'], ['show', 'latest']]) {
+    for (const words of [['snapshots'], ['snapshots', '--sizes'], ['check'], ['show', 'latest']]) {
       const ended = await program.run([...words, ...owner, '--cluster', 'nope']);
       expect(ended).toMatchObject({
         code: 1,

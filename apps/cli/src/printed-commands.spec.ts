@@ -81,7 +81,6 @@ describe('findInvalidCommands', () => {
     ['See `etcd-kloset mend`.', /unknown command/],
     ['  etcd-kloset restore latest --revision soon --output x.db', /--revision soon/],
     ['etcd-kloset restore latest', /target is missing/],
-    ['etcd-kloset moments', /now called restore-points/],
   ])('rejects %s', async (text, reason) => {
     expect(await findInvalidCommands({ advice: [text] })).toEqual([expect.stringMatching(reason)]);
   });

@@ -44,63 +44,15 @@ it.each(['follow', 'setup'])('%s accepts an interval of one second', async (comm
   expect((await parse(`${command} --interval 1s`))['interval']).toBe(1000);
 });
 
-describe('former option names', () => {
-  it.each([
-    ['backup', '--store-patience 2s', 'retryTimeout', 2000],
-    ['init', '--store-patience 2s', 'retryTimeout', 2000],
-    ['copy --to t', '--store-patience 2s', 'retryTimeout', 2000],
-    ['restore latest', '--plan', 'thawPlan', true],
-    ['restore latest', '--incomplete', 'allowIncomplete', true],
-    ['init', '--like other', 'copyKeysFrom', 'other'],
-    ['backup', '--followed', 'verifyChangeLog', true],
-    ['follow', '--every 10s', 'interval', 10_000],
-    ['forget', '--every 1h', 'backupInterval', 3_600_000],
-    ['prune', '--keep-followed 0', 'keepChangeLog', 0],
-    ['status', '--max-behind 5m', 'maxLag', 300_000],
-    ['check', '--put-back', 'undelete', true],
-    ['check', '--all-within 1d', 'readAllWithin', 86_400_000],
-    ['check', '--no-note', 'saveReport', false],
-    ['check', '--note=false', 'saveReport', false],
-    ['get latest k', '--as json', 'format', 'json'],
-    ['get latest k', '--anew volumes --recreate addresses', 'recreate', ['volumes', 'addresses']],
-    ['diff a b', '--noise', 'includeNoise', true],
-    ['write-back latest k', '--go-on 2026', 'resume', '2026'],
-    ['write-back latest k', '--delete-others', 'deleteExtra', true],
-    ['write-back latest k', '--into-cluster c', 'targetCluster', 'c'],
-    ['write-back latest k', '--write-past-the-api-server', 'bypassApiServer', true],
-    ['keys rotate', '--shut-out carol', 'revoke', ['carol']],
-    ['recover', '--alone', 'dropOtherMembers', true],
-  ])('`%s %s` still sets the option %s', async (command, flags, key, value) => {
-    expect((await parse(`${command} ${flags}`))[key]).toEqual(value);
-    expect((await parse(command))[key]).not.toEqual(value);
-  });
+it('the environment cannot confirm a risky action', async () => {
+  const environment = { ETCD_KLOSET_DELETE_EXTRA: 'true' };
+  expect((await parse('write-back latest k', environment))['deleteExtra']).toBeUndefined();
+});
 
-  it.each([
-    ['backup', 'ETCD_KLOSET_STORE_PATIENCE', '2s', 'retryTimeout', 2000],
-    ['backup', 'ETCD_KLOSET_FOLLOWED', 'true', 'verifyChangeLog', true],
-    ['follow', 'ETCD_KLOSET_EVERY', '10s', 'interval', 10_000],
-    ['forget', 'ETCD_KLOSET_EVERY', '1h', 'backupInterval', 3_600_000],
-    ['prune', 'ETCD_KLOSET_KEEP_FOLLOWED', '1d', 'keepChangeLog', 86_400_000],
-  ])('`%s` still reads the variable %s', async (command, variable, text, key, value) => {
-    expect((await parse(command, { [variable]: text }))[key]).toBe(value);
-  });
-
-  it('rank below the new variable in the environment, and above it on the command line', async () => {
-    const environment = { ETCD_KLOSET_STORE_PATIENCE: '1s', ETCD_KLOSET_RETRY_TIMEOUT: '2s' };
-    expect(await parse('backup', environment)).toMatchObject({ retryTimeout: 2000 });
-    expect(await parse('backup --store-patience 3s', environment)).toMatchObject({ retryTimeout: 3000 });
-  });
-
-  it('do not let the environment confirm a risky action', async () => {
-    const environment = { ETCD_KLOSET_DELETE_OTHERS: 'true', ETCD_KLOSET_DELETE_EXTRA: 'true' };
-    expect((await parse('write-back latest k', environment))['deleteExtra']).toBeUndefined();
-  });
-
-  it.each(shownCommands)('are absent from the help of $name', async ({ name, options }) => {
-    const flags = (await help(name)).match(/--[a-z-]+/g);
-    for (const alias of Object.values(options).flatMap(({ aliases }) => aliases))
-      expect(flags).not.toContain(toFlagName(alias));
-  });
+it('an option that is derived from --key-file has neither a flag nor a variable', async () => {
+  await expect(parse('prune --keeper-key-file k')).rejects.toThrow('unknown option');
+  const environment = { ETCD_KLOSET_KEEPER_KEY_FILE: 'k', ETCD_KLOSET_WRITER_KEY_FILE: 'w' };
+  expect(await parse('prune', environment)).toMatchObject({ keeperKeyFile: undefined, writerKeyFile: 'w' });
 });
 
 describe('the help of a command', () => {

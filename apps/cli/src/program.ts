@@ -76,7 +76,7 @@ export function isHelpOrVersion(error: CommanderError): boolean {
 function findOrBuildCommandGroup(program: Command, name: string, output: ProgramOutput): Command {
   const existingGroup = program.commands.find((command) => command.name() === name);
   if (existingGroup !== undefined) return existingGroup;
-  const description = commandGroups[name] ?? 'former names of commands that are now under `services`';
+  const description = commandGroups[name]!;
   return applyParserSettings(new Command(name), output)
     .summary(description)
     .description(describeCommand({ about: description }))
@@ -121,25 +121,19 @@ function buildCommand(
   });
 }
 
-/** Builds every spelling of an option: its flag, its hidden aliases, and their hidden `--no-` forms. */
+/** Builds the flag of an option, and the hidden `--no-` form of one that takes no value. */
 function buildOptionSpellings(key: string, option: Option<unknown>): CommanderOption[] {
-  const { kind, letter, placeholder, hidden, aliases } = option;
-  return [key, ...aliases].flatMap((name) => {
-    const flag = toFlagName(name);
-    const shortAndLongFlag = letter === undefined || name !== key ? flag : `-${letter}, ${flag}`;
-    const commanderOption = new CommanderOption(
-      kind === 'flag' ? shortAndLongFlag : `${shortAndLongFlag} <${placeholder!}>`,
-      describeOption(option),
-    ).hideHelp(hidden || name !== key);
-    if (kind !== 'flag')
-      commanderOption.argParser((text: string, before?: readonly string[]) => [...(before ?? []), text]);
-    const spellings =
-      kind === 'flag'
-        ? [commanderOption, new CommanderOption(`--no-${flag.slice(2)}`).hideHelp()]
-        : [commanderOption];
-    // Commander stores a value under `attributeName()`, so all spellings set the same option.
-    return spellings.map((each) => Object.assign(each, { attributeName: () => key }));
-  });
+  const { kind, letter, placeholder, hidden, isDerived } = option;
+  if (isDerived) return [];
+  const flag = toFlagName(key);
+  const shortAndLongFlag = letter === undefined ? flag : `-${letter}, ${flag}`;
+  const commanderOption = new CommanderOption(
+    kind === 'flag' ? shortAndLongFlag : `${shortAndLongFlag} <${placeholder!}>`,
+    describeOption(option),
+  ).hideHelp(hidden);
+  return kind === 'flag'
+    ? [commanderOption, new CommanderOption(`--no-${flag.slice(2)}`).hideHelp()]
+    : [commanderOption.argParser((text: string, before?: readonly string[]) => [...(before ?? []), text])];
 }
 
 function getHelpWidth({ columns }: ProgramOutput): number {

@@ -76,7 +76,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
 
   const run = (words: readonly string[]): Promise<CommandResult> => program.run(words, { env });
   const json = <T>(words: readonly string[]): Promise<T> => program.runAndParseJson<T>(words, { env });
-  const ownKey = (): string[] => ['--identity-file', identity];
+  const ownKey = (): string[] => ['--key-file', identity];
   const backup = (url: string, key: string[]): Promise<SnapshotDocument> =>
     json(['backup', '--store', url, ...key, '--cluster', 'prod', '--endpoints', cluster.endpoints[0]!]);
 
@@ -85,32 +85,32 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
     const writer = path.join(folder, 'writer.key');
     await json(['init', url, '--generate-identity', identity]);
     await json(['keys', 'writer', '--store', url, ...ownKey(), '--output', writer]);
-    const first = await backup(url, ['--writer-key-file', writer]);
+    const first = await backup(url, ['--key-file', writer]);
     await pretendSnapshots(url, first.snapshot, 28);
     const client = await cluster.createClient();
     await client.put('app/1', 'y');
-    await backup(url, ['--writer-key-file', writer]);
+    await backup(url, ['--key-file', writer]);
 
     await client.put('app/1', 'z');
     const proxy = await startCountingProxy(server.endpoint, 'plain/quiet/');
     try {
       const behind = url.replace(encodeURIComponent(server.endpoint), encodeURIComponent(proxy.endpoint));
-      const last = await backup(behind, ['--writer-key-file', writer]);
+      const last = await backup(behind, ['--key-file', writer]);
       expect(last.proof).toBe('proven');
       // These are the requests listed in docs/stores/requests.md.
       expect([...proxy.requests].sort()).toEqual(QUIET_BACKUP);
 
       // With a warm cache, listing snapshots reads none of their records.
       proxy.requests.length = 0;
-      const all = await json<unknown[]>(['snapshots', '--store', behind, '--writer-key-file', writer]);
+      const all = await json<unknown[]>(['snapshots', '--store', behind, '--key-file', writer]);
       expect(all).toHaveLength(31);
       const cold = proxy.requests.length;
       proxy.requests.length = 0;
-      await json(['snapshots', '--store', behind, '--writer-key-file', writer]);
+      await json(['snapshots', '--store', behind, '--key-file', writer]);
       expect(cold).toBeGreaterThan(25);
       expect(proxy.requests.length).toBeLessThan(6);
       proxy.requests.length = 0;
-      await json(['snapshots', '--store', behind, '--writer-key-file', writer, '--no-cache']);
+      await json(['snapshots', '--store', behind, '--key-file', writer, '--no-cache']);
       expect(proxy.requests.length).toBeGreaterThan(30);
     } finally {
       await proxy.close();
@@ -166,7 +166,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
     const url = moto.url('locked', 'tampered');
     const me = path.join(folder, 'other.key');
     await json(['init', url, '--generate-identity', me]);
-    const key = ['--identity-file', me];
+    const key = ['--key-file', me];
     const { snapshot: id } = await backup(url, key);
     const names = await namesIn(url);
     const [chunk, table, record] = ['chunks', 'tables', 'snapshots'].map((kind) =>
@@ -223,7 +223,7 @@ await describeWith(tools, 'a store on S3', ([, minioProgram, motoProgram]) => {
     const me = path.join(folder, 'keeper.key');
     const made = await json<{ locks: unknown }>(['init', url, '--generate-identity', me]);
     expect(made.locks).toMatchObject({ asked: { mode: 'governance', days: 2 }, enforced: true });
-    await backup(url, ['--identity-file', me]);
+    await backup(url, ['--key-file', me]);
     // No snapshot needs the idle flags, and prune must be able to delete them.
     const names = (await namesIn(url)).filter((name) => !name.includes('/doomed/'));
 

@@ -43,8 +43,8 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-care-'));
     cpSync(RELEASED, folder, { recursive: true });
     for (const file of ['identity.txt', 'keeper.key', 'writer.key']) chmodSync(at(file), 0o600);
-    owner = ['--store', at('store'), '--identity-file', at('identity.txt')];
-    maintenanceOptions = ['--store', at('store'), '--keeper-key-file', at('keeper.key')];
+    owner = ['--store', at('store'), '--key-file', at('identity.txt')];
+    maintenanceOptions = ['--store', at('store'), '--key-file', at('keeper.key')];
     prod = (
       await program.runAndParseJson<(typeof prod)[]>([
         'snapshots',
@@ -204,8 +204,8 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
       );
       const { sound, incomplete } = await program.runAndParseJson<CheckDocument>(['check', ...owner]);
       expect([sound, incomplete.map(({ snapshot }) => snapshot).includes(SECOND)]).toEqual([true, true]);
-      expect((await program.run(['moments', ...owner, '--json'])).stdout).not.toContain(SECOND);
-      expect((await program.run(['moments', '/', ...owner, '--json'])).stdout).toContain(SECOND);
+      expect((await program.run(['restore-points', ...owner, '--json'])).stdout).not.toContain(SECOND);
+      expect((await program.run(['restore-points', '/', ...owner, '--json'])).stdout).toContain(SECOND);
       const words = ['restore', SECOND, ...owner, '--cluster', 'prod', '--output', at('left.db')];
       expect(await program.run(words)).toMatchObject({
         code: 1,

@@ -19,7 +19,7 @@ await describeWith(requireEtcd(), 'a store that was replaced by a forged one', (
   let right: string;
   let wrong: string;
   const at = (name: string): string => path.join(folder, name);
-  const owner = (): string[] => ['--store', at('store'), '--identity-file', at('me.key')];
+  const owner = (): string[] => ['--store', at('store'), '--key-file', at('me.key')];
   /** Simulates another machine, which has never seen the store. */
   const elsewhere = (name: string) => ({ env: { XDG_STATE_HOME: at(name) } });
   const restore = (output: string): string[] => ['restore', 'latest', ...owner(), '--output', at(output)];
@@ -39,7 +39,7 @@ await describeWith(requireEtcd(), 'a store that was replaced by a forged one', (
     for (const store of ['store', 'false']) {
       await program.runAndParseJson([
         ...['import', tiny, '--cluster', 'prod'],
-        ...['--store', at(store), '--identity-file', at('me.key')],
+        ...['--store', at(store), '--key-file', at('me.key')],
       ]);
     }
     renameSync(at('store'), at('kept'));
@@ -66,7 +66,7 @@ await describeWith(requireEtcd(), 'a store that was replaced by a forged one', (
   });
 
   it('is refused as the source or destination of a copy, and the error names the matching option', async () => {
-    const keys = ['--identity-file', at('me.key'), '--to-identity-file', at('me.key')];
+    const keys = ['--key-file', at('me.key'), '--to-key-file', at('me.key')];
     for (const [from, to, option] of [
       ['store', 'kept', '--store-id'],
       ['kept', 'store', '--to-store-id'],
@@ -103,7 +103,7 @@ await describeWith(requireEtcd(), 'a store that was replaced by a forged one', (
     expect(stderr).toContain(`the identity file was created for the store ${right}`);
     const silent = at('silent.key');
     writeFileSync(silent, readFileSync(at('me.key'), 'utf8').replace(/^#.*\n/, ''), { mode: 0o600 });
-    const words = ['snapshots', '--store', at('store'), '--identity-file', silent];
+    const words = ['snapshots', '--store', at('store'), '--key-file', silent];
     expect((await program.run(words, elsewhere('newer'))).stderr).toBe('');
   });
 

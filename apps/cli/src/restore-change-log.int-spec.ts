@@ -29,7 +29,7 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
   /** When each value was written, and its revision. */
   const written: { readonly revision: number; readonly at: Date }[] = [];
   const owner = (): string[] => [
-    ...['--store', path.join(folder, 'store'), '--identity-file', path.join(folder, 'me.key')],
+    ...['--store', path.join(folder, 'store'), '--key-file', path.join(folder, 'me.key')],
   ];
   const backup = (): Promise<SnapshotDocument> =>
     program.runAndParseJson<SnapshotDocument>([
@@ -136,7 +136,7 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
   it('are listed as restore points, with working commands', async () => {
     const { revision, at } = written[1]!;
     const listRestorePoints = (...more: readonly string[]) =>
-      program.runAndParseJson<readonly Record<string, unknown>[]>(['moments', ...owner(), ...more]);
+      program.runAndParseJson<readonly Record<string, unknown>[]>(['restore-points', ...owner(), ...more]);
     expect(await listRestorePoints()).toMatchObject([{ from: 1, to: written.at(-1)!.revision }]);
     const [byRevision] = await listRestorePoints('--revision', `${revision}`);
     expect(await restoreBy(String(byRevision!['command']), 'by-revision.db')).toMatchObject({ revision });
@@ -197,7 +197,7 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
 
   it('are counted by `restore-points` under a prefix, including short-lived keys', async () => {
     const [, changeLogRange, ...others] = await program.runAndParseJson<readonly object[]>([
-      'moments',
+      'restore-points',
       '/app/',
       ...owner(),
     ]);

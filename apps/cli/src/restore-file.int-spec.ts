@@ -36,7 +36,7 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
       const { endpoints } = cluster;
       const backup = async (): Promise<SnapshotDocument> =>
         program.runAndParseJson<SnapshotDocument>([
-          ...['backup', '--store', at('store'), '--identity-file', at('me.key')],
+          ...['backup', '--store', at('store'), '--key-file', at('me.key')],
           ...['--cluster', 'prod', '--endpoints', endpoints.join(',')],
         ]);
       await cluster.etcdctl(['put', '/registry/pods/default/web', 'first']);
@@ -58,7 +58,7 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
   });
 
   const restore = (file: string, ...more: string[]): string[] => [
-    ...['restore', 'latest', '--store', at('store'), '--identity-file', at('me.key')],
+    ...['restore', 'latest', '--store', at('store'), '--key-file', at('me.key')],
     ...['--output', at(file), ...more],
   ];
 
@@ -122,7 +122,7 @@ await describeWith(requireEtcd(), 'restore --output', (tools: EtcdTools) => {
   });
 
   it('`restore-points` lists the restore points with working commands', async () => {
-    const restorePointsCommand = ['moments', '--store', at('store'), '--identity-file', at('me.key')];
+    const restorePointsCommand = ['restore-points', '--store', at('store'), '--key-file', at('me.key')];
     const all = await program.runAndParseJson(restorePointsCommand);
     expect(all).toMatchObject([
       { from: 1, to: first.revision, beginsAfter: null, ends: first.time },

@@ -110,13 +110,13 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
 
   it('has its own list of changes in `restore-points`', async () => {
     const [change, ...others] = await program.runAndParseJson<readonly Record<string, unknown>[]>([
-      'moments',
+      'restore-points',
       A,
       ...owner,
     ]);
     expect(others).toEqual([]);
     expect(change).toMatchObject({ written: 2 * KEYS - KEYS / 2 + 500, deleted: KEYS / 2 });
-    const { stdout } = await program.run(['moments', A, '--revision', `${revision}`, ...owner]);
+    const { stdout } = await program.run(['restore-points', A, '--revision', `${revision}`, ...owner]);
     expect(stdout).toContain(` ${A} --revision ${revision} `);
   });
 

@@ -16,7 +16,7 @@ await describeWith(requireEtcd(), '--time', () => {
   const began = Date.now() - 10 * MINUTE;
   const after = (seconds: number): string => new Date(began + seconds * 1000).toISOString();
   const owner = (): string[] => [
-    ...['--store', path.join(folder, 'store'), '--identity-file', path.join(folder, 'me.key')],
+    ...['--store', path.join(folder, 'store'), '--key-file', path.join(folder, 'me.key')],
   ];
   const backup = (): Promise<SnapshotDocument> =>
     program.runAndParseJson<SnapshotDocument>([

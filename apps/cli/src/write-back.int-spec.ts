@@ -44,7 +44,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     etcd = await cluster.createClient();
     const identity = path.join(folder, 'me.key');
     await program.runAndParseJson(['init', path.join(folder, 'store'), '--generate-identity', identity]);
-    store = ['--store', path.join(folder, 'store'), '--identity-file', identity, '--cluster', 'prod'];
+    store = ['--store', path.join(folder, 'store'), '--key-file', identity, '--cluster', 'prod'];
     to = [...store, '--endpoints', cluster.endpoints.join(',')];
     for (const key of ['app/gone', 'app/other', 'app/same', 'apple']) await etcd.put(key, 'then');
     await etcd.put('-dash', 'then');
@@ -133,18 +133,18 @@ await describeWith(requireEtcd(), 'write-back', () => {
     });
   });
 
-  it('drops the former flag names from the undo command like the current ones', async () => {
-    const former = ['--delete-others', '--into-cluster', 'prod', '--store-patience', '9s'];
+  it('leaves --delete-extra and --target-cluster out of the undo command, and keeps the other options', async () => {
+    const options = ['--delete-extra', '--target-cluster', 'prod', '--retry-timeout', '9s'];
     const { undo } = await program.runAndParseJson<Written>([
       'write-back',
       before,
       'apple',
       '--yes',
-      ...former,
+      ...options,
       ...to,
     ]);
-    expect(undo).toContain(' --store-patience 9s ');
-    expect(undo).not.toMatch(/--delete-others|--into-cluster/);
+    expect(undo).toContain(' --retry-timeout 9s ');
+    expect(undo).not.toMatch(/--delete-extra|--target-cluster/);
     await program.runAndParseJson([...undo!.split(' ').slice(1), '--yes']);
     expect(await values()).toEqual(NOW);
   });
@@ -323,7 +323,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     cpSync(path.resolve(import.meta.dirname, '../../../test/released/format-1'), other, { recursive: true });
     const identity = path.join(other, 'identity.txt');
     chmodSync(identity, 0o600);
-    const words = ['--store', path.join(other, 'store'), '--identity-file', identity, '--cluster', 'prod'];
+    const words = ['--store', path.join(other, 'store'), '--key-file', identity, '--cluster', 'prod'];
     const [, ...endpoints] = to.slice(to.indexOf('--endpoints') - 1);
     const listed = await program.run(['ls', 'latest', ...words]);
     expect(listed).toMatchObject({ code: 0 });

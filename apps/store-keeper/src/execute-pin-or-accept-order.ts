@@ -9,7 +9,7 @@ import {
   confirmIncidents,
 } from '@etcd-kloset/kloset';
 import { type Boot, PlatformError, isOrderSignedAndUnexpired } from '@etcd-kloset/platform';
-import { pinSnapshot, reviewHistory, listAcceptableIncidentIds } from '@etcd-kloset/retention';
+import { pinSnapshot } from '@etcd-kloset/retention';
 
 /**
  * Executes a pin, unpin or accept order if the API has signed it. It is idempotent.
@@ -42,22 +42,13 @@ export async function executePinOrAcceptOrder(
     );
     return;
   }
-  if (task === 'accept' && order.incidents !== undefined) return confirmIncidents(cluster, order.incidents);
+  if (task === 'accept') return confirmIncidents(cluster, order.incidents!);
   if (!(await listClusterObjects(cluster, signal)).snapshots.includes(snapshot)) {
     throw new KlosetStoreError('snapshot.not-found', `There is no snapshot ${snapshot} any more.`, {
-      advice:
-        task === 'unpin'
-          ? "List the cluster's snapshots again."
-          : 'Get the retention preview again, and accept its newest snapshot.',
+      advice: "List the cluster's snapshots again.",
     });
   }
-  if (task === 'unpin') return unpinSnapshot(cluster, snapshot);
-  // The user has reviewed only the incidents up to this snapshot.
-  const reviewed = (await reviewHistory(cluster)).incidents.filter(({ evidenceIds }) =>
-    evidenceIds.every((id) => id <= snapshot),
-  );
-  const ids = listAcceptableIncidentIds(cluster, reviewed);
-  if (ids.length > 0) await confirmIncidents(cluster, ids);
+  await unpinSnapshot(cluster, snapshot);
 }
 
 function unsignedOrderError(task: OrderKind): PlatformError {

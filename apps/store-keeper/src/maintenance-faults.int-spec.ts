@@ -249,6 +249,7 @@ await describeWith(
       const about = {
         folder: made.ring.getClusterId(cluster),
         snapshot: snapshot ?? '',
+        ...(task === 'accept' && { incidents: [`key-loss/${snapshot!}`] }),
         requestedAt: new Date().toISOString(),
       };
       const api = parseDefinitionKeys(signing.signingKey, signing.publicKey);

@@ -171,6 +171,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     const about = {
       folder: made.ring.getClusterId(cluster),
       snapshot,
+      ...(task === 'accept' && { incidents: [`key-loss/${snapshot}`] }),
       requestedAt: new Date().toISOString(),
     };
     const signature = signMaintenanceOrder(by, { ...about, store: made.bundle.store, task });

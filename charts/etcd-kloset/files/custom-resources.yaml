@@ -406,17 +406,6 @@ spec:
                     maxLength: 200
                   minItems: 1
                   maxItems: 100
-                newCluster:
-                  type: boolean
-                  description: Confirms that the target is now a different cluster, such as one that was rebuilt from scratch. Prefer confirm.
-                acknowledge:
-                  type: boolean
-                  description: Acknowledges the mass deletions that are open when the run starts. Prefer confirm.
-                acceptRetention:
-                  type: string
-                  description: The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes. Prefer confirm.
-                  minLength: 1
-                  maxLength: 64
                 deadlineSeconds:
                   type: integer
                   description: The run fails if it has not finished this many seconds after it was created.

@@ -375,14 +375,6 @@ spec:
           properties:
             spec:
               properties:
-                acceptRetention:
-                  description: The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes. Prefer confirm.
-                  maxLength: 64
-                  minLength: 1
-                  type: string
-                acknowledge:
-                  description: Acknowledges the mass deletions that are open when the run starts. Prefer confirm.
-                  type: boolean
                 confirm:
                   description: The IDs of the incidents to confirm before the backup. The condition Protected of the BackupTarget names them.
                   items:
@@ -407,9 +399,6 @@ spec:
                   description: Labels that are stored with the snapshot.
                   maxProperties: 50
                   type: object
-                newCluster:
-                  description: Confirms that the target is now a different cluster, such as one that was rebuilt from scratch. Prefer confirm.
-                  type: boolean
                 target:
                   description: The name of a BackupTarget in the same namespace.
                   maxLength: 253

@@ -185,7 +185,7 @@ export class Installation {
     return this.#run(words, {
       ETCD_KLOSET_HOST_CONFIG: this.#locate(host),
       ETCD_KLOSET_WRITER_KEY_FILE: this.#locate('writer.key'),
-      ETCD_KLOSET_KEEPER_KEY_FILE: this.#locate('keeper.key'),
+      ETCD_KLOSET_KEY_FILE: this.#locate('keeper.key'),
       ETCD_KLOSET_VERIFY_CHANGE_LOG: 'true',
       ...variables,
     });

@@ -108,7 +108,7 @@ const SCENARIOS: Record<string, Scenario> = {
       await writeAndBackUp(cluster);
       await cluster.rollBack(file);
       // No restore was recorded, so the rollback needs a confirmation.
-      await cluster.json('backup', '--new-cluster', '--endpoints', cluster.etcd.endpoints.join());
+      await cluster.backUpAndConfirm();
       return writeAndBackUp(cluster);
     },
   },

@@ -175,7 +175,7 @@ await describeWith(requireEtcd('3.5'), 'the all-in-one process with its embedded
     const jobs = await bodyOf(clientOf(api).GET('/v1/jobs'));
     expect(jobs.items).toMatchObject([{ state: 'committed' }, { state: 'committed' }]);
     expect(await backupThroughApi(api, 'mine')).toMatchObject({ proof: 'proven', rows: { new: 0 } });
-    const store = ['--store', state('store'), '--identity-file', state('identity.txt')];
+    const store = ['--store', state('store'), '--key-file', state('identity.txt')];
     expect(await runJson(['check', '--read-data', ...store])).toMatchObject({ sound: true, snapshots: 3 });
   });
 

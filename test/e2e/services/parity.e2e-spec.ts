@@ -154,9 +154,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
           (await listDerivedEvents(cluster)).includes('cluster.mass-deletion')
         );
       });
-      await site.call('POST', `/v1/clusters/${cluster}/retention/accept`, {
-        snapshot: snapshots.at(-1)!.snapshot,
-      });
+      await site.confirmWithApi(cluster);
     }
     for (const cluster of CLUSTERS)
       await site.until(

@@ -118,7 +118,7 @@ await describeWith(requireEtcd('3.5'), 'an API with two workers of each kind', (
   const throughCommand = (cluster: string): Promise<Stored> =>
     runJson<Stored>([
       ...['backup', '--store', system.stores['main']!.folder],
-      ...['--writer-key-file', system.stores['main']!.writerKeyFile],
+      ...['--key-file', system.stores['main']!.writerKeyFile],
       ...['--cluster', cluster, '--endpoints', single.endpoints.join()],
     ]);
   const listed = async (cluster: string): Promise<string[]> => {

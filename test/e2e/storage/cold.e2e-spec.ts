@@ -65,7 +65,7 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
   const environment = (): NodeJS.ProcessEnv => ({
     ...moto.credentials,
     AWS_REGION: 'us-east-1',
-    ETCD_KLOSET_IDENTITY_FILE: file('identity'),
+    ETCD_KLOSET_KEY_FILE: file('identity'),
   });
   const url = (chunkClass?: string): string =>
     moto.url('cold', 'etcd') + (chunkClass === undefined ? '' : `&chunk-class=${chunkClass}`);
@@ -163,7 +163,7 @@ await describeWith(requireMoto(), 'a store with chunks in cold storage', (progra
     const shown = await run('show', 'latest', '--store', url());
     expect(shown.stdout).toMatch(/rows +200, 40 of them new/);
     expect(shown.stdout).toContain('because the snapshot is in cold storage');
-    await json('stats', '--store', url());
+    await json('snapshots', '--sizes', '--store', url());
     const { stdout, stderr } = await run('status', '--store', url());
     expect(stdout + stderr).not.toContain('cold');
     expect(stdout).toContain('(import)');

@@ -79,7 +79,7 @@ async function makeStore(url: string, env: NodeJS.ProcessEnv = {}) {
   const made = await runCommand(['init', url, '--generate-identity', identity], env);
   expect(made).toMatchObject({ code: 0 });
   const words = ({ at = url, patience }: CommandOptions) => [
-    ...['--store', at, '--identity-file', identity, '--retry-timeout', patience],
+    ...['--store', at, '--key-file', identity, '--retry-timeout', patience],
   ];
   /** Clusters whose backups succeeded. */
   const committed: string[] = [];

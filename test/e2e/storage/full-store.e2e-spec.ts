@@ -15,7 +15,6 @@ import {
 import { runCommand, runJson } from '../support/command.ts';
 
 const folder = temporaryFolder();
-const FORGET = ['forget', '--keep-last', '1', '--prune'];
 
 await describeWith(Promise.all([requireSshd(), requireEtcd()]), 'a full store', ([sshd]) => {
   let etcd: EtcdCluster;
@@ -60,8 +59,9 @@ await describeWith(Promise.all([requireSshd(), requireEtcd()]), 'a full store', 
         }
         expect(() => writeFileSync(path.join(disk.folder, 'other'), Buffer.alloc(5e6, 1))).toThrow('ENOSPC');
         expect(await backUp()).toMatchObject(FULL);
-        // The changed times stop retention, so this also tests that --accept needs no space.
-        await runJson([...FORGET, '--accept'], env);
+        // The changed times are an incident, which holds the snapshots against the retention rules.
+        const snapshots = await runJson<{ snapshot: string }[]>(['snapshots'], env);
+        await runJson(['forget', ...snapshots.slice(0, -1).map(({ snapshot }) => snapshot), '--prune'], env);
         expect(await backUp()).toMatchObject({ code: 0 });
         await runJson(['check', '--read-data'], env);
       } finally {

@@ -60,8 +60,8 @@ const tools = Promise.all([
 await describeWith(tools, 'a store', ([etcd, motoProgram, minioProgram, sshd, azuriteProgram]) => {
   const folder = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-places-'));
   const file = (name: string): string => path.join(folder, name);
-  const owner = ['--identity-file', file('me.key')];
-  const writer = ['--writer-key-file', file('w.key')];
+  const owner = ['--key-file', file('me.key')];
+  const writer = ['--key-file', file('w.key')];
   const environment = {
     XDG_CACHE_HOME: file('cache'),
     // Each S3 server has its own credentials. The store's URL selects the profile.
@@ -191,12 +191,12 @@ await describeWith(tools, 'a store', ([etcd, motoProgram, minioProgram, sshd, az
     const words = ['copy', '--from', at('moto'), '--to', other, '--latest', '1'];
     const refused = await runCommand(words, environment);
     expect([refused.code, refused.stderr]).toEqual([2, expect.stringContaining('different keys')]);
-    const copied = await json<Copied>(...words, ...owner, '--to-identity-file', file('other.key'));
+    const copied = await json<Copied>(...words, ...owner, '--to-key-file', file('other.key'));
     expect(copied).toMatchObject({ keys: 'different', snapshots: [{ state: 'copied' }] });
 
     const { snapshot } = copied.snapshots[0]!;
     const source = await json<Stored>('show', snapshot, '--store', at('moto'), ...writer);
-    const theirs = ['--store', other, '--identity-file', file('other.key')];
+    const theirs = ['--store', other, '--key-file', file('other.key')];
     const copy = await json<Stored>('show', snapshot, ...theirs);
     const { statusHash, hashKV, proof } = source;
     expect(copy).toMatchObject({ snapshot, statusHash, hashKV, proof: 'proven' });

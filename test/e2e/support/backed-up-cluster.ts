@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type EtcdClient, EtcdCluster, run } from '@etcd-kloset/testing';
 import { type CommandResult, runCommand, runJson, type RunningCommand, startCommand } from './command.ts';
+import { confirmOpenIncidents } from './confirm-open-incidents.ts';
 import { eventually } from './eventually.ts';
 import { makeServicesStore, type ServicesStore } from './services/test-store.ts';
 
@@ -72,6 +73,13 @@ export class BackedUpCluster {
       : startCommand(args, env).result);
     if (code !== 0) throw new Error(stderr);
     return (JSON.parse(stdout) as { snapshot: string }).snapshot;
+  }
+
+  /** Takes the snapshot that reveals a data loss, confirms the loss, and takes the next snapshot. */
+  async backUpAndConfirm(): Promise<void> {
+    await runCommand(['backup', ...this.#writerArguments()]);
+    await confirmOpenIncidents((...words) => this.json(...words));
+    await this.backUp();
   }
 
   /** Starts `follow`, and waits until it has a base snapshot and watches the cluster. */

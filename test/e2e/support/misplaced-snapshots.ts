@@ -26,7 +26,7 @@ export async function storeWithRevokedKey(cluster: BackedUpCluster, id: string):
   const { folder, identityFile, writerKeyFile } = cluster.store;
   const oldKey = path.join(cluster.folder, 'old.key');
   await cp(writerKeyFile, oldKey);
-  const owner = ['--store', folder, '--identity-file', identityFile];
+  const owner = ['--store', folder, '--key-file', identityFile];
   await runJson(['keys', 'rotate', ...owner]);
   await rm(writerKeyFile);
   await runJson(['keys', 'writer', ...owner, '--output', writerKeyFile]);
@@ -41,7 +41,7 @@ export async function markForgotten({ name, store, folder }: BackedUpCluster, id
     'keeper',
     '--store',
     store.folder,
-    '--identity-file',
+    '--key-file',
     store.identityFile,
     '--output',
     keyFile,

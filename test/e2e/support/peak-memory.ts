@@ -19,7 +19,7 @@ export async function peakMemory(
     writeLargeFile(file, shape);
     expect((await runCommand(['init', store, '--generate-identity', identity])).code).toBe(0);
     const measurePeak = async (...words: readonly string[]): Promise<number> => {
-      const where = ['--store', store, '--identity-file', identity, '--quiet'];
+      const where = ['--store', store, '--key-file', identity, '--quiet'];
       return (await runAndMeasure(process.execPath, [PROGRAM, ...words, ...where])).peakRss;
     };
     const backup = await measurePeak('import', file, '--cluster', 'c');

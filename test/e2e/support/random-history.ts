@@ -202,7 +202,7 @@ export class RandomHistory {
     await sleep(60);
     if (this.#random.chance(0.7)) await this.#write();
     // No restore was recorded, so the rollback needs a confirmation.
-    await this.#cluster.json('backup', '--new-cluster', '--endpoints', this.#cluster.etcd.endpoints.join());
+    await this.#cluster.backUpAndConfirm();
     this.#rollbacks.push({ fromMs, untilMs: Date.now(), earlierValues });
     await this.#cluster.startFollower();
   }

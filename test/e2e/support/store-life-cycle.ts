@@ -131,7 +131,7 @@ export function defineStoreLifeCycle(getServer: () => S3Server): void {
     await json('prune', '--keep-change-log', '0');
     await json('forget', '--keep-last', '1', '--prune');
     expect(await listNames(/\/snapshots\//)).toEqual([expect.stringContaining(snapshots[3]!.snapshot)]);
-    await json('keys', 'keeper', '--output', file('maintenance.key'));
+    await json('keys', 'maintenance', '--output', file('maintenance.key'));
     const ring = createCredentialRing((await readCredentialFile(file('maintenance.key'))).credential);
     const pace = { graceMs: 0, maxBackupMs: 0, maxListingAgeMs: 60_000, deletionWindowMs: 300_000 };
     const store = { ...(await openStore(storage)), pace };

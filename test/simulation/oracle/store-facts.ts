@@ -79,7 +79,7 @@ export class StoreFacts {
 
   /**
    * Whether our cluster has a snapshot that is not forgotten. A backup that overlapped the other cluster's next one does not count,
-   * because that one could not record it. An operator's `--new-cluster` leaves only the earlier times to the other cluster.
+   * because that one could not record it. An operator's confirmation leaves only the earlier times to the other cluster.
    */
   isNameContestedAt(timeMs: number): boolean {
     const all = [...this.world.inventory.pieces.values()];

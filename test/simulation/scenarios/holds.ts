@@ -7,7 +7,7 @@ import {
   type ProtectionPolicy,
 } from '@etcd-kloset/kloset';
 import { pinSnapshot, previewRetention, reviewHistory } from '@etcd-kloset/retention';
-import { backUp } from '../commands.ts';
+import { backUp, confirmNewClusterAndBackUp } from '../commands.ts';
 import { HostProcess } from '../model/host-process.ts';
 import { listVisibleIds } from '../oracle/nothing-else.ts';
 import { scheduler } from '../runtime/scheduler.ts';
@@ -144,7 +144,7 @@ export const HOLDS: Readonly<Record<string, Scenario>> = {
     const [snapshots, writes] = [installation.listKeptSnapshots(), [...installation.writes]];
     for (let round = 0; round < 5; round++) {
       await scheduler.spawn(new HostProcess(world.otherEtcd, world.random, 0), () =>
-        backUp(world, { isNewCluster: round === 0 }),
+        round === 0 ? confirmNewClusterAndBackUp(world) : backUp(world, {}),
       );
       await installation.maintainWithoutFailure();
       await installation.expectNoAlarm();

@@ -91,7 +91,7 @@ export const INCIDENTS: Readonly<Record<string, Scenario>> = {
     await script.backUp();
     await script.apply({ type: 'backup of another cluster' });
     await script.judgeAllAnswers();
-    await script.apply({ type: 'backup --new-cluster' });
+    await script.apply({ type: 'confirm a new cluster' });
     await script.writeWithFollower(2);
     await script.judgeAllAnswers();
   },

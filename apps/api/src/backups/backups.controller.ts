@@ -1,4 +1,4 @@
-import { type Principal, authorize } from '@etcd-kloset/platform';
+import { type Principal } from '@etcd-kloset/platform';
 import { Controller, Inject, Res } from '@nestjs/common';
 import { type Response } from 'express';
 import { type InputOf } from '../contract/route.ts';
@@ -22,8 +22,6 @@ export class BackupsController {
     @Caller() caller: Principal,
     @Res({ passthrough: true }) response: Response,
   ): Promise<Answer<AcceptedBackup>> {
-    // Confirming a new cluster ends the alarm about a data loss.
-    if (body?.newCluster === true) authorize(caller, 'operator');
     const queueBackup = async (): Promise<AcceptedBackup> => {
       const accepted = await this.backups.queueBackup(
         caller,

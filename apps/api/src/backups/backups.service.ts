@@ -1,5 +1,4 @@
 import { type RedisHandle, isFinished, requestCancel, findJobByKey } from '@etcd-kloset/jobs/internal';
-import { buildNewClusterIncidentId } from '@etcd-kloset/kloset';
 import { type Principal, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
@@ -13,19 +12,16 @@ import { Queues, promoteJob } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
 import { type AcceptedBackup, requestBackup } from './assign-request-to-backup.ts';
 import { IdempotencyService } from './idempotency.service.ts';
 import { listJobs } from './job-list.ts';
 import { type FoundJob, findJob, noSuchJobError, describeJob } from './job-view.ts';
 import { verifyResultsAgainstIndex } from './verify-job-results.ts';
-import { OrdersService } from '../orders/orders.service.ts';
 import { noteUsedBackup } from '../request-access.ts';
 
 /** Requests, lists, cancels and retries backup jobs on behalf of a caller. */
 @Injectable()
 export class BackupsService {
-  @Inject(OrdersService) private readonly orders!: OrdersService;
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(Queues) private readonly queues!: Queues;
@@ -39,11 +35,7 @@ export class BackupsService {
   async queueBackup(
     caller: Principal,
     name: string,
-    {
-      labels,
-      keepForSeconds,
-      newCluster: isRebuiltCluster,
-    }: NonNullable<InputOf<typeof routes.requestBackup>['body']>,
+    { labels, keepForSeconds }: NonNullable<InputOf<typeof routes.requestBackup>['body']>,
     idempotencyKey: string | undefined,
   ): Promise<AcceptedBackup> {
     const cluster = await this.#requireClusterToBackUp(caller, name);
@@ -51,24 +43,16 @@ export class BackupsService {
       'backup',
       cluster.name,
       labels,
-      ...(isRebuiltCluster === true ? ['new cluster'] : []),
       ...(keepForSeconds === undefined ? [] : [keepForSeconds]),
     ];
     return this.redisMonitor.runIfAvailable(() =>
-      this.idempotency.runOnce(
-        caller,
-        cluster.name,
-        idempotencyKey,
-        requestFingerprint,
-        async (requestId) => {
-          if (isRebuiltCluster === true) await this.#confirmRebuiltCluster(caller, cluster);
-          return requestBackup(this.redis, this.queues, caller, cluster, {
-            request: requestId,
-            trigger: 'api',
-            labels,
-            keepForSeconds,
-          });
-        },
+      this.idempotency.runOnce(caller, cluster.name, idempotencyKey, requestFingerprint, (requestId) =>
+        requestBackup(this.redis, this.queues, caller, cluster, {
+          request: requestId,
+          trigger: 'api',
+          labels,
+          keepForSeconds,
+        }),
       ),
     );
   }
@@ -136,20 +120,6 @@ export class BackupsService {
     const refusal = this.inventory.findBackupRefusal(cluster);
     if (refusal !== undefined) throw refusal;
     return cluster;
-  }
-
-  /**
-   * Confirms that the name now refers to a different etcd cluster. The confirmation is written to the store, because
-   * workers do not trust job data in Redis. @throws StorageError
-   */
-  async #confirmRebuiltCluster(caller: Principal, cluster: RegisteredCluster): Promise<void> {
-    const { name, store } = cluster;
-    await this.storeIndex.updateCluster(store, name);
-    const { newest } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
-    if (newest !== undefined)
-      await this.orders.confirm(caller, cluster, [
-        buildNewClusterIncidentId(newest.lastUnambiguousId ?? newest.id),
-      ]);
   }
 
   /** Finds a job that the caller may see. @throws ApiError `job.not-found` */

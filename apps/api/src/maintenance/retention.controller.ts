@@ -18,16 +18,6 @@ export class RetentionController {
     return okResponse(await this.retention.preview(caller, params.cluster, query));
   }
 
-  @Operation(routes.acceptRetention)
-  async accept(
-    @Input() { params, query, body }: InputOf<typeof routes.acceptRetention>,
-    @Caller() caller: Principal,
-  ): Promise<Answer<OrderView>> {
-    return toOrderResponse(
-      await this.retention.acceptSnapshotAnomalies(caller, params.cluster, query, body.snapshot),
-    );
-  }
-
   @Operation(routes.pinSnapshot)
   async pin(
     @Input() { params, query, body }: InputOf<typeof routes.pinSnapshot>,

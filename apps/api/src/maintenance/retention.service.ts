@@ -19,7 +19,7 @@ import { SnapshotFinderService, type SnapshotScope } from '../snapshots/snapshot
 import { toKeepSettings } from '@etcd-kloset/kloset/policy-settings';
 import { OrdersService } from '../orders/orders.service.ts';
 
-/** Previews retention, and sends signed orders to pin, unpin or accept snapshots to the maintenance worker. */
+/** Previews retention, and sends signed orders to pin or unpin snapshots to the maintenance worker. */
 @Injectable()
 export class RetentionService {
   @Inject(BOOT) private readonly boot!: Boot;
@@ -37,18 +37,6 @@ export class RetentionService {
     const store = query.store ?? cluster.store;
     requireQueue(this.queues.maintenance, store);
     return this.#buildRetentionPreview(cluster, store, query);
-  }
-
-  async acceptSnapshotAnomalies(
-    caller: Principal,
-    clusterName: string,
-    query: InputOf<typeof routes.acceptRetention>['query'],
-    snapshot: string,
-  ): Promise<OrderView> {
-    const { name, store } = await this.clusterAccess.requireCluster(caller, clusterName);
-    const orderTarget = { store: query.store ?? store, cluster: name, snapshot };
-    requireQueue(this.queues.maintenance, orderTarget.store);
-    return this.orders.send(caller, 'accept', orderTarget);
   }
 
   async pin(

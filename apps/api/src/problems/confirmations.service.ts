@@ -68,20 +68,6 @@ export class ConfirmationsService {
     return { state };
   }
 
-  /** The older request, which names a problem or none. @throws ApiError `problem.not-found` */
-  async acknowledge(caller: Principal, clusterName: string, problemId: string | undefined): Promise<void> {
-    const cluster = await this.clusterAccess.requireClusterOrLastKnown(caller, clusterName);
-    const incidents = (await this.#readIncidents(cluster)).open.flatMap(({ id, acknowledgement }) =>
-      id === (problemId ?? id) ? (acknowledgement ?? []) : [],
-    );
-    if (incidents.length === 0)
-      throw new ApiError('problem.not-found', 'The cluster has no such problem that can be acknowledged.', {
-        advice:
-          'GET /v1/problems lists the open problems. Only those with the action `acknowledge` can be acknowledged.',
-      });
-    await this.confirm(caller, clusterName, { incidents });
-  }
-
   async #readIncidents(
     cluster: RegisteredCluster,
   ): Promise<{ readonly open: readonly Problem[]; readonly confirmedIds: readonly string[] }> {

@@ -95,15 +95,6 @@ export class ProblemsController {
     return order.state === 'done' ? okResponse(order) : acceptedResponse(order);
   }
 
-  @Operation(routes.acknowledgeProblem)
-  async acknowledge(
-    @Input() { params, body }: InputOf<typeof routes.acknowledgeProblem>,
-    @Caller() caller: Principal,
-  ): Promise<Answer<undefined>> {
-    await this.confirmations.acknowledge(caller, params.cluster, body?.problem);
-    return noContentResponse();
-  }
-
   @Operation(routes.reportProblems)
   async report(
     @Input() { params, body }: InputOf<typeof routes.reportProblems>,

@@ -30,7 +30,9 @@ async function outputs(...words: string[]): Promise<{ readonly text: string; rea
     },
   });
   const { signal } = new AbortController();
-  expect(await runCommandLine(['api-key', ...words], { stdout, stderr, environment: {}, signal })).toBe(0);
+  expect(
+    await runCommandLine(['services', 'api-key', ...words], { stdout, stderr, environment: {}, signal }),
+  ).toBe(0);
   return { text, errors };
 }
 

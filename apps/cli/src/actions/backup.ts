@@ -31,7 +31,6 @@ export const backup: Action<typeof backupOptions> = async (invocation) => {
   const etcdConnectionSettings = await buildEtcdConnectionSettings(invocation);
   const changeLogGaps: ChangeLogGap[] = [];
   const summary = await takeSnapshot(invocation, etcdConnectionSettings, stageTimer, {
-    isNewCluster: options.newCluster,
     keepForMs:
       options.keepFor ??
       (options.scheduled !== true && isHostOfSetup(invocation.environment) ? DEFAULT_KEEP_FOR_MS : undefined),

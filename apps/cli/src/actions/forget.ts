@@ -10,7 +10,6 @@ import {
   type Store,
   type Cluster,
   readPolicy,
-  confirmIncidents,
 } from '@etcd-kloset/kloset';
 import { runRetentionTask } from '@etcd-kloset/tasks';
 import {
@@ -22,7 +21,6 @@ import {
   reviewHistory,
   VIOLATION_ADVICE,
   type Incident,
-  listAcceptableIncidentIds,
   type LostPeriod,
 } from '@etcd-kloset/retention';
 import { CliError } from '../cli-error.ts';
@@ -169,12 +167,7 @@ async function forgetByRules(
       isFollowedByPrune: options.prune,
       signal,
     };
-    const initialPlan = await planForget(cluster, forgetOptions);
-    const ids = options.accept === true ? listAcceptableIncidentIds(cluster, initialPlan.incidents) : [];
-    if (ids.length > 0 && options.dryRun !== true) await confirmIncidents(cluster, ids);
-    plans.push(
-      ids.length === 0 ? initialPlan : await planForget(cluster, { ...forgetOptions, assumeConfirmed: ids }),
-    );
+    plans.push(await planForget(cluster, forgetOptions));
   }
   const areAllPlansUnobstructed = plans.every(
     ({ anomaly, unreadable }) => anomaly === undefined && unreadable.length === 0,

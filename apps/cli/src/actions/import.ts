@@ -87,7 +87,6 @@ function buildCommonImportOptions({ options, report, signal, ask }: ImportInvoca
     // Scripts on a machine in UTC keep working without --time-zone. A user at a terminal is asked instead.
     mayAssumeUtc: ask === undefined && new Date().getTimezoneOffset() === 0,
     skipHashCheck: options.skipHashCheck,
-    isNewCluster: options.newCluster,
     labels: collectLabels(options.label),
     attach: options.attach,
     attachPreset: options.attachPreset,

@@ -1,6 +1,6 @@
 import { unpinSnapshot } from '@etcd-kloset/kloset';
 import type { Action, ExitCode } from '../commands/command.ts';
-import type { pinOptions, unpinOptions } from '../commands/forget.ts';
+import type { pinOptions } from '../commands/forget.ts';
 import { formatTime } from '../output/format.ts';
 import { noteFurtherRemovals } from '../output/retention-preview.ts';
 import { findNamedSnapshot } from '@etcd-kloset/catalog';
@@ -28,7 +28,7 @@ export const pin: Action<typeof pinOptions> = async (invocation) => {
   });
 };
 
-export const unpin: Action<typeof unpinOptions> = async (invocation) => {
+const unpin: Action<typeof pinOptions> = async (invocation) => {
   const { options, arguments: positional, report } = invocation;
   const [reference] = positional as [string];
   return withStore<ExitCode>(invocation, 'keep', async (store, ring) => {

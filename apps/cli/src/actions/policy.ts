@@ -20,7 +20,6 @@ import {
   planSettlement,
   previewRetention,
   reviewHistory,
-  type Settlement,
   type Incident,
   reviveNeededSnapshots,
 } from '@etcd-kloset/retention';
@@ -63,13 +62,7 @@ export const showPolicy: Action<typeof policyShowOptions> = (invocation) =>
   });
 
 function toIncidentDocument({ kind, time, message, snapshots }: Incident) {
-  // Release 0.4 also had these two kinds.
-  return {
-    kind: kind as Incident['kind'] | 'flood' | 'accepted-loss',
-    time: time.toISOString(),
-    message,
-    snapshots,
-  };
+  return { kind, time: time.toISOString(), message, snapshots };
 }
 
 const SOURCE_NAMES: Readonly<Record<PolicySource, string>> = {
@@ -192,19 +185,11 @@ function applyOptions(
   return withPolicyValues(base, values);
 }
 
-export const agreeToViolations: Action<typeof policySettleOptions> = (invocation) =>
-  settle(invocation, 'agree');
-export const reverseViolations: Action<typeof policySettleOptions> = (invocation) =>
-  settle(invocation, 'reverse');
-
-function settle(
-  invocation: Invocation<typeof policySettleOptions>,
-  verdict: Settlement['verdict'],
-): Promise<ExitCode> {
+export const reverseViolations: Action<typeof policySettleOptions> = (invocation) => {
   const { options, report, signal } = invocation;
   return withStore<ExitCode>(invocation, 'keep', async (store, ring) => {
     const { cluster, name } = await findOneCluster(store, ring, options.cluster);
-    const settlement = await planSettlement(cluster, verdict);
+    const settlement = await planSettlement(cluster, 'reverse');
     const { incidents, forget, unforget, unpin } = settlement;
     const settled = incidents.map(({ message }) => message);
     if (settled.length > 0) {
@@ -234,8 +219,8 @@ function settle(
       () =>
         settled.length === 0
           ? `nothing was done against the policy of ${name}`
-          : `${verdict === 'agree' ? 'agreed to' : 'reversed'} ${formatCountWithNoun(settled.length, incidents.every(({ isViolation }) => isViolation) ? 'violation' : 'incident')}`,
+          : `reversed ${formatCountWithNoun(settled.length, incidents.every(({ isViolation }) => isViolation) ? 'violation' : 'incident')}`,
     );
     return open.length === 0 ? 0 : 1;
   });
-}
+};

@@ -10,7 +10,7 @@ import { buildOwnerKeyArguments, buildStoreArguments } from '../store/open-keys-
 const PATH_OPTIONS = ['output', 'dataDir', 'walDir', 'attachments'] as const;
 const RESOLVED_OPTIONS = [
   ...['store', 'api', 'apiKeyFile', 'cluster', 'asOf', 'revision', 'time'],
-  ...['identityFile', 'passphraseFile', 'keyCommand'],
+  ...['keyFile', 'passphraseFile', 'keyCommand'],
   ...PATH_OPTIONS,
 ] as (keyof typeof restoreOptions)[];
 

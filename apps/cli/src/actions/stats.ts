@@ -1,13 +1,13 @@
 import { requireKnownClusterName } from '@etcd-kloset/kloset';
 import { measureStoreSizes, type Sizes } from '@etcd-kloset/inspect';
 import { type Action } from '../commands/command.ts';
-import { type statsOptions } from '../commands/stats.ts';
+import { type snapshotsOptions } from '../commands/snapshots.ts';
 import { formatBytes, formatCount, formatRatio } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
 import { withStore } from '../store/with-store.ts';
 import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
 
-export const printStoreSizes: Action<typeof statsOptions> = async (invocation) => {
+export const printStoreSizes: Action<typeof snapshotsOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
   const { clusters, total, unreadable } = await withStore(invocation, 'read', async (store, ring) => {
     await requireKnownClusterName(store, ring, options.cluster);

@@ -15,23 +15,13 @@ import {
 } from '@etcd-kloset/health';
 import { DRILL_REMINDER_MS, findConfigFolder, isHostOfSetup, readHostVariables } from '@etcd-kloset/hosts';
 import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
-import {
-  type Cluster,
-  clusterByName,
-  findNewestSnapshot,
-  type KeyRing,
-  type Store,
-  buildUnknownClusterAdvice,
-  confirmIncidents,
-} from '@etcd-kloset/kloset';
+import { buildUnknownClusterAdvice } from '@etcd-kloset/kloset';
 import { redactUrl } from '@etcd-kloset/storage';
 import { type Action } from '../commands/command.ts';
 import { type statusOptions } from '../commands/status.ts';
 import { type Environment } from '../options/resolve-options.ts';
 import { exitCodeForError } from '../output/failure.ts';
 import { formatCount, formatDuration, formatTime } from '../output/format.ts';
-import { type Report } from '../output/report.ts';
-import { noteFurtherRemovals } from '../output/retention-preview.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { formatTable } from '../output/table.ts';
 import { toStatusPolicy } from '../store/status-policy.ts';
@@ -55,8 +45,6 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
       'Lower --warn-age, for example to three quarters of --max-age.',
     );
   }
-  if (options.acknowledgeDeletion !== undefined && cluster === undefined)
-    throw new UsageError('--acknowledge-deletion needs --cluster.');
   const now = new Date();
   const isForTerminal = (report.isTerminal || options.compact === true) && !report.json;
   // Nothing tells a person behind ssh from a script that parses the wide table, so the layout needs an option.
@@ -105,15 +93,6 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     url,
     suggestion: unknownClusterAdvice,
   } = await withStore(storeInvocation, 'read', async (store, ring) => {
-    if (options.acknowledge === true) await acknowledgeProblems(store, ring, healthPolicy, report);
-    // The id is stored as it is, because the sender of the message may use other thresholds than this command.
-    if (options.acknowledgeDeletion !== undefined) {
-      const storedCluster = clusterByName(store, ring, cluster!);
-      if ((await findNewestSnapshot(storedCluster, () => true)) !== undefined) {
-        await confirmWithPreview(storedCluster, [options.acknowledgeDeletion], report);
-        report.note(`acknowledged for ${cluster!}: ${options.acknowledgeDeletion}`);
-      }
-    }
     const storeStatus = await readStoreStatus(store, ring, healthPolicy);
     const isUnknownCluster =
       cluster !== undefined && storeStatus.clusters.every(({ newest }) => newest === undefined);
@@ -164,31 +143,6 @@ async function backsUpToStore(environment: Environment, store: string): Promise<
     (variables) => variables['ETCD_KLOSET_STORE'] === store,
     () => false,
   );
-}
-
-async function acknowledgeProblems(
-  store: Store,
-  ring: KeyRing,
-  policy: StatusOptions,
-  report: Report,
-): Promise<void> {
-  const { problems } = (await readStoreStatus(store, ring, policy)).problemList;
-  const problemsToAcknowledge = problems.filter(({ acknowledgement }) => acknowledgement !== undefined);
-  if (problemsToAcknowledge.length === 0) report.note('no open problem needs to be acknowledged');
-  for (const [cluster, ofCluster] of Map.groupBy(problemsToAcknowledge, ({ clusters }) => clusters[0]!)) {
-    await confirmWithPreview(
-      clusterByName(store, ring, cluster),
-      ofCluster.map(({ acknowledgement }) => acknowledgement!),
-      report,
-    );
-    for (const { cause } of ofCluster) report.note(`acknowledged for ${cluster}: ${cause}`);
-  }
-}
-
-async function confirmWithPreview(cluster: Cluster, ids: readonly string[], report: Report): Promise<void> {
-  const record = (handle: Cluster): Promise<void> => confirmIncidents(handle, ids);
-  if (cluster.ring.role !== 'writer') await noteFurtherRemovals(report, cluster, record);
-  await record(cluster);
 }
 
 /** Says how the problem's action is carried out on the command line. */

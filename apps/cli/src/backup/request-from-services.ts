@@ -14,7 +14,7 @@ type OptionName = keyof typeof backupOptions;
 /** The cluster's definition decides everything else. The services always require a proof. */
 const REQUEST_OPTIONS: readonly OptionName[] = [
   ...(['api', 'apiKeyFile', 'cluster', 'retryTimeout', 'json', 'quiet'] as const),
-  ...(['label', 'keepFor', 'newCluster', 'requireProof'] as const),
+  ...(['label', 'keepFor', 'requireProof'] as const),
 ];
 
 export async function requestFromServices(
@@ -34,7 +34,6 @@ export async function requestFromServices(
     await requestBackup(api, invocation, {
       labels: collectLabels(options.label),
       keepForSeconds: options.keepFor && Math.ceil(options.keepFor / 1000),
-      newCluster: options.newCluster,
     });
   warnings.forEach(report.warn);
   const title = `snapshot ${snapshot} of ${cluster}`;

@@ -16,10 +16,7 @@ export async function takeSnapshot(
   invocation: Pick<BackupInvocation, 'options' | 'sourceOf' | 'environment' | 'report' | 'signal'>,
   connection: EtcdConnection,
   { stageDone: recordStageDuration }: StageClock,
-  extraOptions: Pick<
-    BackupOptions,
-    'isNewCluster' | 'fullEveryMs' | 'verifyChangeLog' | 'onGap' | 'keepForMs'
-  > = {},
+  extraOptions: Pick<BackupOptions, 'fullEveryMs' | 'verifyChangeLog' | 'onGap' | 'keepForMs'> = {},
 ): Promise<SnapshotSummary> {
   const { options, report, signal } = invocation;
   const labels = collectLabels(options.label);

@@ -13,7 +13,7 @@ async function printCommandSections(columns: number): Promise<string[]> {
 }
 
 describe('the commands', () => {
-  it('are listed by how often an operator types them, without the hidden aliases', async () => {
+  it('are listed by how often an operator types them', async () => {
     const sections = (await printCommandSections(100)).map((section) => [
       section.split(':')[0],
       section.match(/(?<=^ {2})[a-z-]+/gm)!.join(' '),
@@ -32,9 +32,9 @@ describe('the commands', () => {
     expect((await printCommandSections(80))[0]).not.toMatch(continuationLine);
   });
 
-  it('are all in a section, except the internal ones, those that were replaced, and `completion`', () => {
+  it('are all in a section, except the internal ones and `completion`', () => {
     const listed = Object.values(helpSections).flat();
-    const unlisted = allCommands.filter((each) => !listed.includes(each) && each.replacedBy === undefined);
+    const unlisted = allCommands.filter((each) => !listed.includes(each));
     expect(unlisted.map(({ name }) => name)).toEqual([
       'completion',
       'recover-agent',
@@ -86,10 +86,9 @@ describe('the commands', () => {
       for (const [name, option] of Object.entries(options)) {
         // `export` takes several namespaces, and one namespace means the same as in the other commands.
         if (option.commandLineOnly || (options === exportOptions && name === 'namespace')) continue;
-        for (const variable of [name, ...option.aliases].map(toEnvVariableName)) {
-          expect(kinds.get(variable) ?? option.kind).toBe(option.kind);
-          kinds.set(variable, option.kind);
-        }
+        const variable = toEnvVariableName(name);
+        expect(kinds.get(variable) ?? option.kind).toBe(option.kind);
+        kinds.set(variable, option.kind);
       }
     }
   });

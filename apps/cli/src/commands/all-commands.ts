@@ -13,7 +13,7 @@ import { drill } from './drill.ts';
 import { importCommand } from './import.ts';
 import { definitionsKey, definitionsSign } from './sign-cluster-definitions.ts';
 import { follow } from './follow.ts';
-import { forget, pin, prune, unpin } from './forget.ts';
+import { forget, pin, prune } from './forget.ts';
 import { init } from './init.ts';
 import { join } from './join.ts';
 import { keysAdd, keysMaintenance, keysList, keysRemove, keysRotate, keysWriter } from './keys.ts';
@@ -33,10 +33,9 @@ import { revert } from './revert.ts';
 import { runUnit, setup, setupAgent } from './setup.ts';
 import { show } from './show.ts';
 import { snapshots } from './snapshots.ts';
-import { stats } from './stats.ts';
 import { status } from './status.ts';
 import { writeBack } from './write-back.ts';
-import { policyAgree, policyReverse, policySet, policyShow } from './policy.ts';
+import { policyReverse, policySet, policyShow } from './policy.ts';
 
 /** The commands that the help lists, by section and in display order. */
 export const helpSections: Readonly<Record<string, readonly CommandDefinition[]>> = {
@@ -78,7 +77,7 @@ export const shownCommands: readonly CommandDefinition[] = [
   completion,
 ];
 
-/** The visible commands, plus internal commands and the former names that remain as hidden aliases. */
+/** The visible commands, plus the internal ones. */
 export const allCommands: readonly CommandDefinition[] = [
   ...shownCommands,
   recoverAgent,
@@ -86,15 +85,6 @@ export const allCommands: readonly CommandDefinition[] = [
   setupAgent,
   runUnit,
   restoreJob,
-  unpin,
-  stats,
-  policyAgree,
-  defineDeprecatedAlias('moments', restorePoints),
-  defineDeprecatedAlias('keys keeper', keysMaintenance),
-  defineDeprecatedAlias('config check', configCheck),
-  defineDeprecatedAlias('api-key', apiKey),
-  defineDeprecatedAlias('definitions key', definitionsKey),
-  defineDeprecatedAlias('definitions sign', definitionsSign),
 ];
 
 /** Returns the exit code with which the given command line reports a failure. */
@@ -110,7 +100,3 @@ export const commandGroups: Readonly<Record<string, string>> = {
   clusters: 'manage the clusters that this machine remembers',
   services: "check the services' configuration, create API keys, sign cluster definitions",
 };
-
-function defineDeprecatedAlias(name: string, command: CommandDefinition): CommandDefinition {
-  return { ...command, name, replacedBy: command.name };
-}

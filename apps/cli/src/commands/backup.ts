@@ -9,21 +9,9 @@ import {
   spoolOption,
   storeOption,
 } from '../options/shared-options.ts';
-import {
-  formerConfirmationFlag,
-  choiceOption,
-  flagOption,
-  listOption,
-  valueOption,
-  withDefault,
-  withFormerName,
-} from '../options/option.ts';
+import { choiceOption, flagOption, listOption, valueOption, withDefault } from '../options/option.ts';
 import { parseDurationOrZero, parseLabel, parsePositiveDuration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
-
-export const newClusterOption = formerConfirmationFlag(
-  'confirm that the name now belongs to a different cluster, such as one that was rebuilt from scratch',
-);
 
 export const labelAndAttachOptions = {
   label: listOption('KEY=VALUE', 'add a label to the snapshot', parseLabel),
@@ -65,12 +53,10 @@ export const backupOptions = {
     'take a full snapshot this often, such as 24h, and incremental snapshots in between (default: always full)',
     parseFullSnapshotInterval,
   ),
-  verifyChangeLog: withFormerName(
-    'followed',
-    flagOption("if `follow` runs for this cluster: compare the recent change log with etcd's history"),
+  verifyChangeLog: flagOption(
+    "if `follow` runs for this cluster: compare the recent change log with etcd's history",
   ),
   requireProof: flagOption('fail if the snapshot could not be verified (it is still stored)'),
-  newCluster: newClusterOption,
   keepFor: valueOption(
     'TIME',
     'keep this snapshot for so long, regardless of the retention rules (default: 7d on a host of `setup`)',

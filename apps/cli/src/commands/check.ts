@@ -6,7 +6,7 @@ import {
   storeOption,
 } from '../options/shared-options.ts';
 import { thawOptions } from '../options/thaw-options.ts';
-import { flagOption, valueOption, withFormerName } from '../options/option.ts';
+import { flagOption, valueOption } from '../options/option.ts';
 import { parsePositiveDuration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -18,26 +18,17 @@ export const checkOptions = {
     'also decrypt and verify every row and the hashes of every snapshot (needs the owner key)',
   ),
   quick: flagOption('read only the snapshot records, and check that every object they need exists'),
-  readAllWithin: withFormerName(
-    'allWithin',
-    valueOption(
-      'TIME',
-      'read only part of the store, so that daily runs cover all of it within this time, such as 30d',
-      parsePositiveDuration,
-    ),
+  readAllWithin: valueOption(
+    'TIME',
+    'read only part of the store, so that daily runs cover all of it within this time, such as 30d',
+    parsePositiveDuration,
   ),
   last: flagOption('only show the results of the previous checks (needs any key)', { commandLineOnly: true }),
-  saveReport: withFormerName(
-    'note',
-    flagOption(
-      'save a report in the store and record the corrupt objects, so that the next backup stores their data again (default: if a key is given)',
-    ),
+  saveReport: flagOption(
+    'save a report in the store and record the corrupt objects, so that the next backup stores their data again (default: if a key is given)',
   ),
-  undelete: withFormerName(
-    'putBack',
-    flagOption(
-      'restore deleted and overwritten objects from their older versions, if the storage keeps versions',
-    ),
+  undelete: flagOption(
+    'restore deleted and overwritten objects from their older versions, if the storage keeps versions',
   ),
   tempDir: valueOption('DIR', 'folder for private temporary files (default: $TMPDIR or /tmp)', undefined, {
     completes: 'folder',

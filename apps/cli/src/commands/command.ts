@@ -52,8 +52,6 @@ export interface CommandDefinition<O extends Options = Options> {
   readonly examples: readonly Example[];
   /** The exit code for a failure, in commands such as `diff` where 1 is a regular result. Default: 1. */
   readonly failureExitCode?: 2;
-  /** For a former name that remains as a hidden alias: what to type instead. */
-  readonly replacedBy?: string;
   readonly load: () => Promise<Action<O>>;
 }
 

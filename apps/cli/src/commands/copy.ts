@@ -7,7 +7,7 @@ import {
   spoolOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { flagOption, listOption, asRequired, valueOption } from '../options/option.ts';
+import { asDerived, flagOption, listOption, asRequired, valueOption } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
 import { parseStoreId, parsePositiveInteger, pastTime } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
@@ -40,14 +40,8 @@ export const copyOptions = {
       completes: 'file',
     },
   ),
-  toWriterKeyFile: valueOption('FILE', 'for re-encryption: a writer key of the destination', undefined, {
-    completes: 'file',
-    hidden: true,
-  }),
-  toIdentityFile: listOption('FILE', 'for re-encryption: the owner key of the destination', undefined, {
-    completes: 'file',
-    hidden: true,
-  }),
+  toWriterKeyFile: asDerived(valueOption('FILE', 'the writer key among the files of --to-key-file')),
+  toIdentityFile: asDerived(listOption('FILE', 'the owner keys among the files of --to-key-file')),
   toPassphraseFile: listOption(
     'FILE',
     'for re-encryption: a file with an owner passphrase of the destination',

@@ -10,7 +10,7 @@ import {
   spoolOption,
   optionalStoreOption,
 } from '../options/shared-options.ts';
-import { flagOption, valueOption, withFormerName } from '../options/option.ts';
+import { flagOption, valueOption } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
 import { pastTime, parseWholeNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
@@ -18,10 +18,7 @@ import { objectOptions } from './get.ts';
 
 export const diffOptions = {
   summary: flagOption('only count the changed objects, by kind and namespace'),
-  includeNoise: withFormerName(
-    'noise',
-    flagOption('include what changes constantly: events, leases and heartbeats'),
-  ),
+  includeNoise: flagOption('include what changes constantly: events, leases and heartbeats'),
   showSecrets: flagOption(
     'show the values of Kubernetes Secrets (default: a mask that only shows whether they changed)',
   ),

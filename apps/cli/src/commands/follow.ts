@@ -7,7 +7,7 @@ import {
   spoolOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { valueOption, withDefault, withFormerName } from '../options/option.ts';
+import { valueOption, withDefault } from '../options/option.ts';
 import { duration, parseTimeout } from '../options/value-parsers.ts';
 import { backupOptions, labelAndAttachOptions } from './backup.ts';
 import { defineCommand } from './command.ts';
@@ -16,12 +16,9 @@ export const followOptions = {
   ...storeOption,
   ...clusterOption,
   ...etcdOptions,
-  interval: withFormerName(
-    'every',
-    withDefault(
-      valueOption('TIME', 'how often to store the new changes, at least 1s (default: 1m)', parseInterval),
-      60_000,
-    ),
+  interval: withDefault(
+    valueOption('TIME', 'how often to store the new changes, at least 1s (default: 1m)', parseInterval),
+    60_000,
   ),
   hashInterval: valueOption(
     'TIME',

@@ -6,14 +6,7 @@ import {
   routineDeletionOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import {
-  confirmationFlag,
-  flagOption,
-  formerConfirmationFlag,
-  listOption,
-  valueOption,
-  withFormerName,
-} from '../options/option.ts';
+import { confirmationFlag, flagOption, listOption, valueOption } from '../options/option.ts';
 import {
   futureTime,
   parseDurationOrZero,
@@ -31,13 +24,10 @@ const sharedOptions = {
 } as const;
 
 const keepChangeLogOption = {
-  keepChangeLog: withFormerName(
-    'keepFollowed',
-    valueOption(
-      'TIME',
-      'how long `prune` keeps the change log for point-in-time recovery; 0 deletes all of it (default: the stored policy, or 7d)',
-      parseDurationOrZero,
-    ),
+  keepChangeLog: valueOption(
+    'TIME',
+    'how long `prune` keeps the change log for point-in-time recovery; 0 deletes all of it (default: the stored policy, or 7d)',
+    parseDurationOrZero,
   ),
 } as const;
 
@@ -59,13 +49,10 @@ export const keepOptions = {
 } as const;
 
 const backupIntervalOption = {
-  backupInterval: withFormerName(
-    'every',
-    valueOption(
-      'TIME',
-      'the time between scheduled backups; further snapshots in that time displace no older ones (default: the stored policy)',
-      parseTimeout,
-    ),
+  backupInterval: valueOption(
+    'TIME',
+    'the time between scheduled backups; further snapshots in that time displace no older ones (default: the stored policy)',
+    parseTimeout,
   ),
 } as const;
 
@@ -90,9 +77,6 @@ export const forgetOptions = {
   prune: flagOption('run `prune` afterwards'),
   ...keepChangeLogOption,
   undo: flagOption('unmark the given snapshots, if `prune` has not deleted them yet'),
-  accept: formerConfirmationFlag(
-    'confirm a loss of keys or a new cluster, which releases the restore points from before it',
-  ),
   ...sharedOptions,
 } as const;
 
@@ -180,18 +164,4 @@ export const pin = defineCommand({
     },
   ],
   load: async () => (await import('../actions/pin.ts')).pin,
-});
-
-export const unpinOptions = { ...storeOption, ...clusterOption, ...sharedOptions } as const;
-
-export const unpin = defineCommand({
-  name: 'unpin',
-  replacedBy: 'pin --undo',
-  about: 'remove the pin from a snapshot, so that the retention rules apply again',
-  arguments: [{ name: 'SNAPSHOT', about: 'a snapshot id or an id prefix', completes: 'nothing' }],
-  options: unpinOptions,
-  examples: [
-    { what: 'by its id', line: 'unpin 20260601t02 --store /srv/backups/etcd --key-file maintenance.key' },
-  ],
-  load: async () => (await import('../actions/pin.ts')).unpin,
 });

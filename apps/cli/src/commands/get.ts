@@ -1,5 +1,5 @@
 import { type Recreatable } from '@etcd-kloset/kubernetes';
-import { choiceOption, flagOption, listOption, valueOption, withFormerName } from '../options/option.ts';
+import { choiceOption, flagOption, listOption, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 import { inspectOptions } from './inspect-options.ts';
 import { snapshotArgument } from './show.ts';
@@ -27,29 +27,23 @@ const RECREATABLE: readonly Recreatable[] = ['volumes', 'addresses'];
 
 /** Options of commands that write manifests. */
 export const manifestOptions = {
-  recreate: withFormerName(
-    'anew',
-    listOption(
-      'WHAT',
-      'let Kubernetes assign new `volumes` (claims start empty) or new `addresses` (services)',
-      (text): Recreatable => {
-        const match = RECREATABLE.find((each) => each === text);
-        if (match === undefined) throw new Error(`is not one of: ${RECREATABLE.join(', ')}`);
-        return match;
-      },
-      { commas: true, completes: RECREATABLE, commandLineOnly: true },
-    ),
+  recreate: listOption(
+    'WHAT',
+    'let Kubernetes assign new `volumes` (claims start empty) or new `addresses` (services)',
+    (text): Recreatable => {
+      const match = RECREATABLE.find((each) => each === text);
+      if (match === undefined) throw new Error(`is not one of: ${RECREATABLE.join(', ')}`);
+      return match;
+    },
+    { commas: true, completes: RECREATABLE, commandLineOnly: true },
   ),
 } as const;
 
 export const getOptions = {
-  format: withFormerName(
-    'as',
-    choiceOption('FORMAT', 'print Kubernetes objects as yaml or json (default: the stored value)', [
-      'yaml',
-      'json',
-    ]),
-  ),
+  format: choiceOption('FORMAT', 'print Kubernetes objects as yaml or json (default: the stored value)', [
+    'yaml',
+    'json',
+  ]),
   manifest: flagOption(
     'print a manifest for `kubectl create -f -`, without the fields that the API server sets',
   ),

@@ -1,4 +1,3 @@
-import { newClusterOption } from './backup.ts';
 import {
   cacheOptions,
   clusterOption,
@@ -28,7 +27,6 @@ export const importOptions = {
   skipHashCheck: flagOption(
     "accept a file without a trailing SHA-256, such as a copy of a stopped member's db file",
   ),
-  newCluster: newClusterOption,
   ...labelAndAttachOptions,
   ...spoolOption,
   ...cacheOptions,

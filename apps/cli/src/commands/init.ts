@@ -1,6 +1,6 @@
 import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
 import { asOfOption, outputOptions, storeOption } from '../options/shared-options.ts';
-import { flagOption, listOption, valueOption, withFormerName, withHelpGroup } from '../options/option.ts';
+import { flagOption, listOption, valueOption, withHelpGroup } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 
 const retryTimeout: typeof storeOption.retryTimeout = {
@@ -27,16 +27,13 @@ export const initOptions = {
     },
   ),
   classic: flagOption('generate a classic (X25519) identity instead of a post-quantum one'),
-  copyKeysFrom: withFormerName(
-    'like',
-    valueOption(
-      'STORE',
-      'use the keys of this existing store, so that snapshots can be copied between the two without a key',
-      undefined,
-      {
-        completes: 'folder',
-      },
-    ),
+  copyKeysFrom: valueOption(
+    'STORE',
+    'use the keys of this existing store, so that snapshots can be copied between the two without a key',
+    undefined,
+    {
+      completes: 'folder',
+    },
   ),
   ...withHelpGroup('Store', {
     store: valueOption('STORE', 'an alternative to the STORE argument', undefined, { completes: 'folder' }),

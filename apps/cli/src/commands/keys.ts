@@ -1,5 +1,5 @@
 import { clusterOption, outputOptions, ownerKeyOptions, storeOption } from '../options/shared-options.ts';
-import { flagOption, listOption, asRequired, valueOption, withFormerName } from '../options/option.ts';
+import { flagOption, listOption, asRequired, valueOption } from '../options/option.ts';
 import { parseClusterName, duration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
@@ -105,14 +105,11 @@ export const keysRotateOptions = {
     'how long the old writer and maintenance keys stay valid, such as 12h or 7d (default: they expire immediately)',
     duration,
   ),
-  revoke: withFormerName(
-    'shutOut',
-    listOption(
-      'KEYFILE',
-      "revoke this owner's access; you must also list every other owner who keeps access, except yourself",
-      undefined,
-      { commandLineOnly: true },
-    ),
+  revoke: listOption(
+    'KEYFILE',
+    "revoke this owner's access; you must also list every other owner who keeps access, except yourself",
+    undefined,
+    { commandLineOnly: true },
   ),
   ...newOwnerOptions,
   ...ownerKeyOptions,

@@ -69,23 +69,6 @@ what it keeps.`,
   load: async () => (await import('../actions/policy.ts')).setPolicy,
 });
 
-export const policyAgree = defineCommand({
-  name: 'policy agree',
-  replacedBy: 'confirm',
-  about: "agree to what other keys have done against the owner's policy",
-  details: `The snapshots that they have forgotten are released for deletion, and those that they have added stay. The restore
-points that an incident holds are released too. The policy does not change. Shows a plan and asks first. Needs the owner key.`,
-  arguments: [],
-  options: policySettleOptions,
-  examples: [
-    {
-      what: 'after a cluster was rebuilt',
-      line: 'policy agree --store /srv/backups/etcd --cluster prod --key-file identity.txt',
-    },
-  ],
-  load: async () => (await import('../actions/policy.ts')).agreeToViolations,
-});
-
 export const policyReverse = defineCommand({
   name: 'policy reverse',
   about: "undo what other keys have done against the owner's policy",

@@ -15,7 +15,6 @@ import {
   flagOption,
   listOption,
   valueOption,
-  withFormerName,
   withHelpGroup,
 } from '../options/option.ts';
 import { duration, parseWholeNumber } from '../options/value-parsers.ts';
@@ -135,11 +134,11 @@ export const recoverOptions = {
     otherCluster: confirmationFlag(
       'restore a backup that shares no member, certificate authority or data with the hosts',
     ),
-    dropOtherMembers: withFormerName(
-      'alone',
-      flagOption('form the cluster from this host, or the reachable --ssh hosts, without the other members', {
+    dropOtherMembers: flagOption(
+      'form the cluster from this host, or the reachable --ssh hosts, without the other members',
+      {
         commandLineOnly: true,
-      }),
+      },
     ),
   }),
   ...withHelpGroup('Options for the final checks, and for --check', {

@@ -9,7 +9,7 @@ import {
   revisionOption,
   storeOption,
 } from '../options/shared-options.ts';
-import { confirmationFlag, flagOption, valueOption, withFormerName } from '../options/option.ts';
+import { confirmationFlag, flagOption, valueOption } from '../options/option.ts';
 import { thawOptions } from '../options/thaw-options.ts';
 import { parseWholeNumber } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
@@ -59,11 +59,8 @@ export const restoreOptions = {
     parseWholeNumber,
   ),
   markCompacted: flagOption('mark all earlier revisions as compacted (default: if the revision is bumped)'),
-  allowIncomplete: withFormerName(
-    'incomplete',
-    confirmationFlag(
-      'restore the remaining data of a snapshot that has permanently lost rows (see `repair`)',
-    ),
+  allowIncomplete: confirmationFlag(
+    'restore the remaining data of a snapshot that has permanently lost rows (see `repair`)',
   ),
   etcdutl: valueOption(
     'PATH',

@@ -7,8 +7,7 @@ import {
   routineDeletionOptions,
   storeOption,
 } from '../options/shared-options.ts';
-import { flagOption, formerConfirmationFlag, valueOption } from '../options/option.ts';
-import { parseDeletionId } from '../options/value-parsers.ts';
+import { flagOption, valueOption } from '../options/option.ts';
 import { defineCommand } from './command.ts';
 import { limitOptions } from '../options/policy-options.ts';
 
@@ -23,15 +22,6 @@ export const statusOptions = {
   retryTimeout,
   ...clusterOption,
   ...limitOptions,
-  acknowledge: formerConfirmationFlag(
-    'close the open mass deletions, and the alert for a follower that was stopped on purpose',
-  ),
-  acknowledgeDeletion: valueOption(
-    'ID',
-    'close only the mass deletion whose message gives this id',
-    parseDeletionId,
-    { commandLineOnly: true, hidden: true },
-  ),
   ...routineDeletionOptions,
   compact: flagOption('use the narrow layout of a terminal without one, as over ssh'),
   textfile: valueOption(

@@ -1,5 +1,5 @@
 import { etcdOptions, spoolOption } from '../options/shared-options.ts';
-import { confirmationFlag, flagOption, valueOption, withFormerName } from '../options/option.ts';
+import { confirmationFlag, flagOption, valueOption } from '../options/option.ts';
 import { parseClusterName } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 import { inspectOptions } from './inspect-options.ts';
@@ -8,40 +8,28 @@ import { snapshotArgument } from './show.ts';
 export const writeBackOptions = {
   prefix: flagOption('treat each KEY as a plain prefix, as etcdctl does', { commandLineOnly: true }),
   overwrite: confirmationFlag('also overwrite keys that now have a different value'),
-  deleteExtra: withFormerName(
-    'deleteOthers',
-    confirmationFlag('delete keys that exist now but are not in the snapshot'),
-  ),
+  deleteExtra: confirmationFlag('delete keys that exist now but are not in the snapshot'),
   withLeases: confirmationFlag(
     'also restore leased keys, together with their leases; a recreated lease expires unless a client renews it',
   ),
   makePermanent: confirmationFlag(
     'also restore leased keys, but without their leases, so that they never expire',
   ),
-  resume: withFormerName(
-    'goOn',
-    valueOption(
-      'SNAPSHOT',
-      'resume an interrupted write-back, given the id of the backup that it took; later writes by others are kept',
-      undefined,
-      { commandLineOnly: true },
-    ),
+  resume: valueOption(
+    'SNAPSHOT',
+    'resume an interrupted write-back, given the id of the backup that it took; later writes by others are kept',
+    undefined,
+    { commandLineOnly: true },
   ),
   dryRun: flagOption('only show what would be written', { letter: 'n' }),
   yes: confirmationFlag('do not ask for confirmation'),
-  targetCluster: withFormerName(
-    'intoCluster',
-    valueOption(
-      'NAME',
-      "name of the target cluster in the store, if it is not the snapshot's cluster",
-      parseClusterName,
-      { commandLineOnly: true },
-    ),
+  targetCluster: valueOption(
+    'NAME',
+    "name of the target cluster in the store, if it is not the snapshot's cluster",
+    parseClusterName,
+    { commandLineOnly: true },
   ),
-  bypassApiServer: withFormerName(
-    'writePastTheApiServer',
-    confirmationFlag('write Kubernetes objects directly to etcd, bypassing the API server'),
-  ),
+  bypassApiServer: confirmationFlag('write Kubernetes objects directly to etcd, bypassing the API server'),
   encryptionConfig: valueOption(
     'FILE',
     "the API server's current EncryptionConfiguration, to show that it can read Secrets that have an older key",

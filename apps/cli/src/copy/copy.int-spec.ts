@@ -57,7 +57,7 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     symlinkSync(at(name), link);
     return link;
   };
-  const owner = (): string[] => ['--identity-file', at('me.key')];
+  const owner = (): string[] => ['--key-file', at('me.key')];
   const ids: Record<string, string[]> = { prod: [], dev: [] };
   let places = 0;
 
@@ -187,13 +187,13 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     const id = await forge(forged, { from: 'prod', as: 'dev', snapshot: ids['prod']![0]! });
     const to = at('sealed-anew');
     await done('init', to, '--generate-identity', at('other.key'));
-    const words = ['copy', '--from', forged, '--to', to, '--json', '--to-identity-file', at('other.key')];
+    const words = ['copy', '--from', forged, '--to', to, '--json', '--to-key-file', at('other.key')];
     const { code, stdout } = await kloset(...words, ...owner());
     expect(code).toBe(1);
     expect((JSON.parse(stdout) as Copied).snapshots.filter(({ state }) => state !== 'copied')).toMatchObject([
       { snapshot: id, state: 'failed', error: { code: 'object.other-cluster' } },
     ]);
-    const there = await done('snapshots', '--store', to, '--identity-file', at('other.key'), '--json');
+    const there = await done('snapshots', '--store', to, '--key-file', at('other.key'), '--json');
     expect((JSON.parse(there) as { cluster: string }[]).map(({ cluster }) => cluster)).toEqual([
       'prod',
       'prod',
@@ -254,7 +254,7 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     const other = at('sealed-again');
     await done('init', other, '--generate-identity', at('again.key'));
     const copyReencrypted = (...words: string[]) =>
-      copy(other, ...owner(), '--to-identity-file', at('again.key'), '--json', ...words);
+      copy(other, ...owner(), '--to-key-file', at('again.key'), '--json', ...words);
     const found = [await copyReencrypted('--dry-run'), await copyReencrypted(), await copyReencrypted()];
     expect(found.map((each) => (JSON.parse(each.stdout) as Copied).followed)).toEqual([1, 1, 0]);
     expect(readdirSync(path.join(other, 'followed'))).toHaveLength(1);
@@ -265,7 +265,7 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     await done('keys', 'add', '--store', at('from'), ...owner(), '--generate-identity', at('carol.key'));
     const { carried } = (await copied(to, '--latest', '1')).keyFiles;
     expect(carried).toEqual([expect.stringMatching(/^carol-/)]);
-    await done('snapshots', '--store', to, '--identity-file', at('carol.key'));
+    await done('snapshots', '--store', to, '--key-file', at('carol.key'));
     await done('keys', 'remove', 'carol', '--store', at('from'), ...owner());
     const { keyFiles, stderr } = await copied(to, '--latest', '1');
     expect(keyFiles).toEqual({ carried: [], onlyThere: carried });

@@ -46,10 +46,10 @@ export interface Option<T> {
    * confirmations.
    */
   readonly commandLineOnly: boolean;
-  /** Left out of the help, because another option has replaced it. It keeps working. */
+  /** Left out of the help. */
   readonly hidden: boolean;
-  /** Former keys of this option. Their flags and environment variables keep working, but the help omits them. */
-  readonly aliases: readonly string[];
+  /** It has neither a flag nor a variable of its own, because the program derives it from another option. */
+  readonly isDerived?: boolean;
   /** A command with several modes groups its own options too. Those of other commands have no group. */
   readonly group?: OptionGroup;
   /**
@@ -151,11 +151,6 @@ export function confirmationFlag(description: string): Option<boolean | undefine
   return flagOption(description, { commandLineOnly: true });
 }
 
-/** A released flag that the command `confirm` has replaced. It keeps working. */
-export function formerConfirmationFlag(description: string): Option<boolean | undefined> {
-  return flagOption(description, { commandLineOnly: true, hidden: true });
-}
-
 export function asRequired<T>(option: Option<T>): Option<Exclude<T, undefined>> {
   return { ...option, required: true } as Option<Exclude<T, undefined>>;
 }
@@ -167,9 +162,8 @@ export function withDefault<T>(
   return { ...option, fallback } as Option<Exclude<T, undefined>>;
 }
 
-/** Keeps the released name of a renamed option working as a hidden alias. */
-export function withFormerName<T>(alias: string, option: Option<T>): Option<T> {
-  return { ...option, aliases: [...option.aliases, alias] };
+export function asDerived<T>(option: Option<T>): Option<T> {
+  return { ...option, hidden: true, isDerived: true };
 }
 
 export function withHelpGroup<const O extends object>(group: OptionGroup, options: O): O {
@@ -181,9 +175,9 @@ export function withHelpGroup<const O extends object>(group: OptionGroup, option
 /** Returns the environment variables that set an option, in order of precedence. */
 export function listEnvVariableNames(
   key: string,
-  { aliases, alsoEnv: extraEnvVariableNames, commandLineOnly }: Option<unknown>,
+  { isDerived, alsoEnv: extraEnvVariableNames, commandLineOnly }: Option<unknown>,
 ): string[] {
-  return commandLineOnly ? [] : [...[key, ...aliases].map(toEnvVariableName), ...extraEnvVariableNames];
+  return commandLineOnly ? [] : [...(isDerived ? [] : [toEnvVariableName(key)]), ...extraEnvVariableNames];
 }
 
 export function toFlagName(name: string): string {
@@ -211,7 +205,6 @@ function buildCommonFields(
     alsoEnv: extraEnvVariableNames,
     commandLineOnly,
     hidden,
-    aliases: [],
     required: false,
     commas: false,
   };

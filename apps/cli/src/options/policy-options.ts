@@ -8,7 +8,7 @@ import {
   PERIOD_UNITS,
   PERIODS,
 } from '@etcd-kloset/kloset/policy-settings';
-import { valueOption, withFormerName } from './option.ts';
+import { valueOption } from './option.ts';
 import { duration, parseDurationOrZero, parseKeepCount } from './value-parsers.ts';
 
 type DurationOption = ReturnType<typeof valueOption<number>>;
@@ -22,9 +22,7 @@ function defineOptions(define: (row: DurationSetting) => DurationOption | undefi
   return Object.fromEntries(
     DURATION_ROWS.flatMap(([, row]) => {
       const option = row.option === undefined ? undefined : define(row);
-      return option === undefined
-        ? []
-        : [[row.option, row.formerOption === undefined ? option : withFormerName(row.formerOption, option)]];
+      return option === undefined ? [] : [[row.option, option]];
     }),
   ) as object;
 }

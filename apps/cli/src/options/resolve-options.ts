@@ -140,9 +140,10 @@ function missingOptionError(name: string, option: Option<unknown>): UsageError {
 export function listBooleanFlags(commands: readonly { readonly options: Options }[]): ReadonlySet<string> {
   const flags = new Set(['--version']);
   for (const { options } of commands) {
-    for (const [key, { kind, aliases }] of Object.entries(options)) {
+    for (const [key, { kind }] of Object.entries(options)) {
       if (kind !== 'flag') continue;
-      for (const flag of [key, ...aliases].map(toFlagName)) flags.add(flag).add(`--no-${flag.slice(2)}`);
+      const flag = toFlagName(key);
+      flags.add(flag).add(`--no-${flag.slice(2)}`);
     }
   }
   return flags;

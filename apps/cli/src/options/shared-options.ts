@@ -3,10 +3,10 @@ import { ADDRESS_FORMS } from '@etcd-kloset/storage/backends';
 import {
   flagOption,
   listOption,
+  asDerived,
   asRequired,
   valueOption,
   withDefault,
-  withFormerName,
   withHelpGroup,
 } from './option.ts';
 import {
@@ -32,10 +32,7 @@ const store = valueOption('STORE', `location of the store: ${ADDRESS_FORMS}`, un
 
 export const storeOption = withHelpGroup('Store', {
   store: asRequired(store),
-  retryTimeout: withFormerName(
-    'storePatience',
-    valueOption('TIME', 'how long to retry temporary storage errors (default: 5m)', parseTimeout),
-  ),
+  retryTimeout: valueOption('TIME', 'how long to retry temporary storage errors (default: 5m)', parseTimeout),
 });
 
 /** For commands that can do some of their work without a store. */
@@ -109,10 +106,8 @@ const keyCommand = valueOption(
   'COMMAND',
   'a shell command that prints the key, such as that of a secret manager',
 );
-const identityFile = listOption('FILE', 'the owner key: a file of age identities', undefined, {
-  completes: 'file',
-  hidden: true,
-});
+/** `assignKeyRoles` sorts the files of `--key-file` into this option, `writerKeyFile` and `keeperKeyFile`. */
+const identityFile = asDerived(listOption('FILE', 'the owner key: a file of age identities'));
 const passphraseFile = listOption('FILE', 'a file whose first line is an owner passphrase', undefined, {
   completes: 'file',
 });
@@ -131,18 +126,16 @@ export const ownerKeyOptions = {
 
 /** For commands that accept several types of key. */
 export const keyOptions = {
-  writerKeyFile: valueOption('FILE', 'a key that can back up and list (see `keys writer`)', undefined, {
-    completes: 'file',
-    hidden: true,
-  }),
-  keeperKeyFile: valueOption(
-    'FILE',
-    'a key that can list, forget and prune (see `keys maintenance`)',
-    undefined,
-    {
-      completes: 'file',
-      hidden: true,
-    },
+  writerKeyFile: asDerived(
+    valueOption('FILE', 'a key that can back up and list', undefined, {
+      alsoEnv: ['ETCD_KLOSET_WRITER_KEY_FILE'],
+    }),
+  ),
+  keeperKeyFile: asDerived(
+    valueOption('FILE', 'a key that can list, forget and prune', undefined, {
+      // `readHostVariables` passes the key file of a host of `setup` in this internal variable.
+      alsoEnv: ['ETCD_KLOSET_HOST_MAINTENANCE_KEY'],
+    }),
   ),
   ...ownerKeyOptions,
 } as const;

@@ -4,15 +4,7 @@ import { toFlagName } from './option.ts';
 import type { Source } from './resolve-options.ts';
 
 /** The API replaces these options. */
-const STORE_OPTIONS = [
-  'store',
-  'keyFile',
-  'keyCommand',
-  'identityFile',
-  'passphraseFile',
-  'writerKeyFile',
-  'keeperKeyFile',
-];
+const STORE_OPTIONS = ['store', 'keyFile', 'keyCommand', 'passphraseFile'];
 
 /** No store has such an address. */
 export function isApiAddress(address: string | undefined): boolean {

@@ -1,12 +1,9 @@
-import { choiceOption, flagOption, valueOption, withFormerName, withHelpGroup } from './option.ts';
+import { choiceOption, flagOption, valueOption, withHelpGroup } from './option.ts';
 import { parseWholeNumber } from './value-parsers.ts';
 
 /** For commands that read chunks, which may be in cold storage. */
 export const thawOptions = withHelpGroup('Cold storage', {
-  thawPlan: withFormerName(
-    'plan',
-    flagOption('only show what must be retrieved from cold storage, with time and cost'),
-  ),
+  thawPlan: flagOption('only show what must be retrieved from cold storage, with time and cost'),
   thaw: choiceOption('TIER', 'retrieve the needed chunks with this tier: expedited, standard or bulk', [
     'expedited',
     'standard',

@@ -11,10 +11,8 @@ export function copyCommandLineOptionsExcept<Definitions extends Options>(
   for (let index = 0; index < words.length && words[index] !== '--'; index++) {
     const word = words[index]!;
     const [flag = ''] = word.split('=', 1);
-    const matchingOption = options.find(
-      ([name, { letter, aliases }]) =>
-        flag === `-${letter ?? ''}` ||
-        [name, ...aliases].map(toFlagName).some((each) => flag === each || flag === `--no-${each.slice(2)}`),
+    const matchingOption = options.find(([name, { letter }]) =>
+      [`-${letter ?? ''}`, toFlagName(name), `--no-${toFlagName(name).slice(2)}`].includes(flag),
     );
     if (matchingOption === undefined) continue;
     const [name, { kind }] = matchingOption;

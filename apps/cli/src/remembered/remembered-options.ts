@@ -55,7 +55,7 @@ export interface RememberedOptions {
  * @throws UsageError if the command needs a store, and it is unclear which cluster is meant
  */
 export async function findRememberedOptions(
-  { name, replacedBy: command = name, options }: CommandDefinition,
+  { name: command, options }: CommandDefinition,
   given: (option: string) => unknown,
   environment: Environment,
 ): Promise<RememberedOptions | undefined> {

@@ -32,11 +32,11 @@ describe('a file given with --key-file', () => {
     expect(sourceOf('writerKeyFile')).toBe('command line');
   });
 
-  it('in the environment ranks below a key on the command line, and above the role-specific variables', async () => {
+  it('in the environment ranks below a key on the command line, and above ETCD_KLOSET_WRITER_KEY_FILE', async () => {
     const environment = { ETCD_KLOSET_KEY_FILE: at('writer'), ETCD_KLOSET_WRITER_KEY_FILE: 'unit.key' };
     expect((await sorted({}, environment)).values).toMatchObject({ writerKeyFile: at('writer') });
-    const typed = await sorted({ writerKeyFile: 'typed.key' }, environment);
-    expect(typed.values).toMatchObject({ writerKeyFile: 'typed.key' });
+    const typed = await sorted({ keyFile: [at('keeper')] }, environment);
+    expect(typed.values).toMatchObject({ keeperKeyFile: at('keeper'), writerKeyFile: 'unit.key' });
   });
 
   it('is ignored if it has the wrong role and comes from the environment', async () => {

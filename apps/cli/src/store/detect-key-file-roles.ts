@@ -10,9 +10,8 @@ const KEYS = [
 ] as const;
 
 /**
- * Detects the role of each `--key-file` and assigns the file to the option for that role. The command line
- * takes precedence over the environment. Within one source, `--key-file` takes precedence over the
- * role-specific option.
+ * Detects the role of each `--key-file` and assigns the file to the option for that role. It takes
+ * precedence over a key of that role from another variable.
  *
  * @throws UsageError; KlosetStoreError `key.*`
  */
@@ -44,16 +43,12 @@ export async function assignKeyRoles(
           `${filesOfRole[0]} is a ${describeRole(role)} key, which cannot back up: give a writer key or the owner key.`,
         );
       }
-      const roleOptionSource = resolvedOptions.sourceOf(roleOptionName);
-      if (roleOptionSource === 'command line' && anyRoleOptionSource === 'environment') continue;
       if (role !== 'owner' && filesOfRole.length > 1) {
         throw new UsageError(
           `Two ${describeRole(role)} keys are given, ${filesOfRole[0]} and ${filesOfRole[1]}: give only one.`,
         );
       }
-      const roleOptionFiles =
-        roleOptionSource === anyRoleOptionSource ? (values[roleOptionName] as readonly string[]) : [];
-      values[roleOptionName] = role === 'owner' ? [...roleOptionFiles, ...filesOfRole] : filesOfRole[0];
+      values[roleOptionName] = role === 'owner' ? filesOfRole : filesOfRole[0];
       newSourceByOptionName.set(roleOptionName, anyRoleOptionSource);
     }
   }

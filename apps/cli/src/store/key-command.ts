@@ -9,7 +9,7 @@ import { type Environment, type ResolvedOptions } from '../options/resolve-optio
 /** Messages use this in place of a file name. They do not repeat the command, which may contain a token. */
 const PSEUDO_FILE_NAME = '<(--key-command)';
 
-export const KEY_OPTIONS = ['keyFile', 'identityFile', 'passphraseFile', 'writerKeyFile', 'keeperKeyFile'];
+export const KEY_OPTIONS = ['keyFile', 'passphraseFile', 'writerKeyFile', 'keeperKeyFile'];
 const WRITER_OR_MAINTENANCE_KEY = /^[ \t]*ETCD-KLOSET-.*$/gm;
 
 export function isKeyCommandPseudoFile(file: string): boolean {

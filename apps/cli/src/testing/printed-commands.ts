@@ -120,7 +120,6 @@ async function requireCommandAccepted(
     parsed: Command,
     positional: readonly string[],
   ): Promise<void> => {
-    if (definition.replacedBy !== undefined) throw new Error(`it is now called ${definition.replacedBy}`);
     const options = relaxOptions(definition.options, enforcesRequiredOptions && !mayOmitArguments);
     const { values, sourceOf } = resolveOptions(options, parsed, {});
     if (!mayOmitArguments)

@@ -46,17 +46,9 @@ export interface KlosetApi {
     name: string,
     key: string,
     labels?: Readonly<Record<string, string>>,
-    newCluster?: boolean,
   ): Promise<Schemas['AcceptedBackup']>;
   /** Confirms incidents by their ids. It can be repeated. */
   confirmIncidents(name: string, confirmation: Schemas['Confirmation']): Promise<Schemas['KeeperOrder']>;
-  /** Acknowledges the cluster's open mass deletions. It fails with `problem.not-found` if there are none. */
-  acknowledgeMassDeletions(name: string): Promise<void>;
-  /**
-   * Accepts the snapshots up to `snapshot`, so that stopped retention resumes. The API queues the request, and then
-   * waits briefly for the maintenance worker.
-   */
-  acceptRetention(name: string, snapshot: string): Promise<Schemas['KeeperOrder']>;
   getJob(id: string): Promise<JobView>;
   requestDrill(name: string): Promise<void>;
   getCluster(name: string): Promise<ClusterView>;
@@ -129,27 +121,15 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
     },
     probeCluster: (name) =>
       bodyOf(client.POST('/v1/clusters/{cluster}/probe', { params: buildClusterParams(name) })),
-    requestBackup: (name, idempotencyKey, labels, newCluster) =>
+    requestBackup: (name, idempotencyKey, labels) =>
       bodyOf(
         client.POST('/v1/clusters/{cluster}/backups', {
           params: { ...buildClusterParams(name), header: { 'idempotency-key': idempotencyKey } },
-          body: { ...(labels && { labels: { ...labels } }), ...(newCluster && { newCluster }) },
+          body: { ...(labels && { labels: { ...labels } }) },
         }),
       ),
     confirmIncidents: (name, body) =>
       bodyOf(client.POST('/v1/clusters/{cluster}/confirmations', { params: buildClusterParams(name), body })),
-    async acknowledgeMassDeletions(name) {
-      await bodyOf(
-        client.POST('/v1/clusters/{cluster}/acknowledgements', { params: buildClusterParams(name) }),
-      );
-    },
-    acceptRetention: (name, snapshot) =>
-      bodyOf(
-        client.POST('/v1/clusters/{cluster}/retention/accept', {
-          params: buildClusterParams(name),
-          body: { snapshot },
-        }),
-      ),
     getJob: (job) => bodyOf(client.GET('/v1/jobs/{job}', { params: { path: { job } } })),
     async requestDrill(name) {
       await bodyOf(client.POST('/v1/clusters/{cluster}/drill', { params: buildClusterParams(name) }));

@@ -14,10 +14,6 @@ interface RunSpec {
   readonly labels?: Readonly<Record<string, string>>;
   /** The ids of the incidents to confirm before the backup. */
   readonly confirm?: readonly string[];
-  readonly newCluster?: boolean;
-  readonly acknowledge?: boolean;
-  /** The ID of the newest snapshot that the user has reviewed. */
-  readonly acceptRetention?: string;
   readonly deadlineSeconds: number;
 }
 

@@ -148,22 +148,6 @@ const RUN_SPEC = objectSchema(
       minItems: 1,
       maxItems: 100,
     },
-    newCluster: {
-      type: 'boolean',
-      description:
-        'Confirms that the target is now a different cluster, such as one that was rebuilt from scratch. Prefer confirm.',
-    },
-    acknowledge: {
-      type: 'boolean',
-      description: 'Acknowledges the mass deletions that are open when the run starts. Prefer confirm.',
-    },
-    acceptRetention: {
-      ...stringSchema(
-        'The ID of a snapshot. Accepts it and the earlier ones, so that stopped retention resumes. Prefer confirm.',
-      ),
-      minLength: 1,
-      maxLength: 64,
-    },
     deadlineSeconds: {
       ...integerSchema('The run fails if it has not finished this many seconds after it was created.'),
       minimum: 1,

@@ -6,7 +6,7 @@ import { type NextStatus, toFailedStatus, toFinalStatus } from './final-status.t
 
 interface RunContext {
   readonly api: Pick<KlosetApi, 'requestBackup' | 'getJob' | 'getCluster'>;
-  readonly run: Omit<BackupRun, 'spec'> & { readonly spec: Pick<BackupRun['spec'], 'labels' | 'newCluster'> };
+  readonly run: Omit<BackupRun, 'spec'> & { readonly spec: Pick<BackupRun['spec'], 'labels'> };
   /** The name of the cluster in the API. */
   readonly cluster: string;
   readonly now: Date;
@@ -30,12 +30,10 @@ export async function advanceBackupRun({ api, run, cluster, now }: RunContext): 
   if (backupJobId === undefined) {
     const labelConflictError = await findLabelConflict(api, run, cluster);
     if (labelConflictError !== undefined) return toFailedStatus(status, labelConflictError, now);
-    const { labels, newCluster: isNewClusterConfirmed } = run.spec;
     const { job, joined: hasJoinedExistingJob } = await api.requestBackup(
       cluster,
       `${run.metadata.uid!}-${requestCount}`,
-      labels,
-      isNewClusterConfirmed,
+      run.spec.labels,
     );
     return {
       ...status,

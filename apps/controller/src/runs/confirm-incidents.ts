@@ -1,4 +1,3 @@
-import { ApiProblem } from '@etcd-kloset/client';
 import { type KlosetApi } from '../api/kloset-api.ts';
 import { type BackupRun } from '../resources/backup-run.ts';
 import { REQUEST_INTERVAL_MS } from './advance-run.ts';
@@ -24,19 +23,10 @@ export async function confirmIncidents(
 ): Promise<boolean> {
   const uid = metadata.uid!;
   if (now.getTime() - (requestTimesByRunUid.get(uid) ?? -Infinity) < REQUEST_INTERVAL_MS) return false;
-  const orders = [
+  const order =
     spec.confirm &&
-      (await api.confirmIncidents(cluster, { incidents: [...spec.confirm], keepRestorePoints: !mayRelease })),
-    spec.acceptRetention === undefined ? undefined : await api.acceptRetention(cluster, spec.acceptRetention),
-  ];
-  if (orders.some((order) => order?.state === 'waiting')) {
-    requestTimesByRunUid.set(uid, now.getTime());
-    return false;
-  }
-  if (spec.acknowledge === true)
-    await api.acknowledgeMassDeletions(cluster).catch((error: unknown) => {
-      // A repeated attempt finds no mass deletion, which is no failure.
-      if (!(error instanceof ApiProblem && error.code === 'problem.not-found')) throw error;
-    });
-  return true;
+    (await api.confirmIncidents(cluster, { incidents: [...spec.confirm], keepRestorePoints: !mayRelease }));
+  if (order?.state !== 'waiting') return true;
+  requestTimesByRunUid.set(uid, now.getTime());
+  return false;
 }

@@ -34,22 +34,6 @@ describe('reconciling BackupRuns', () => {
     expect(controller.api.backups.map(({ cluster }) => cluster)).toEqual(['shop.web']);
   });
 
-  it('confirms a rebuilt cluster for a run, and acknowledges only the deletions before its start', async () => {
-    await controller.declare('web');
-    await controller.reconcile();
-    await controller.reconcile();
-    controller.api.deletions.add('shop.web');
-    const spec = { target: 'web', type: 'Backup', deadlineSeconds: 60, newCluster: true, acknowledge: true };
-    for (const name of ['first', 'second']) controller.kube.put(runPath(name), { spec });
-    await until(() => controller.management.runs.all()!.length === 2);
-    await controller.reconcile(controller.runs);
-    expect(controller.api.backups.map(({ newCluster }) => newCluster)).toEqual([true, true]);
-    expect(controller.api.deletions.size).toBe(0);
-    controller.api.deletions.add('shop.web');
-    await controller.reconcile(controller.runs);
-    expect(controller.api.deletions.size).toBe(1);
-  });
-
   it('confirms the incidents of a run before its backup, and releases restore points only if a rule allows it', async () => {
     await controller.declare('web');
     await controller.reconcile();
@@ -73,30 +57,13 @@ describe('reconciling BackupRuns', () => {
       ['shop.web', { incidents: ['key-loss/a'], keepRestorePoints: false }],
     ]);
     expect(controller.api.backups).toHaveLength(1);
-  });
 
-  it('accepts retention only if a rule allows it, and continues only when the worker has done it', async () => {
-    await controller.declare('web');
-    await controller.reconcile();
-    await controller.reconcile();
-    const spec = { target: 'web', type: 'Backup', deadlineSeconds: 600, acceptRetention: 'reviewed' };
-    const readStatus = (name: string) => controller.kube.get(runPath(name))?.status;
-    controller.kube.put(runPath('refused'), { spec });
-    await until(() => controller.management.runs.all()!.length === 1);
     await controller.reconcile(controller.runs);
-    expect(readStatus('refused')).toMatchObject({ phase: 'Failed', error: { code: 'run.not-allowed' } });
-    expect(controller.api.acceptances).toEqual([]);
-
-    controller.kube.put(runPath('allowed'), { spec });
-    await controller.reopen(undefined, true);
-    controller.api.hasMaintenanceWorker = false;
-    await controller.reconcile(controller.runs);
-    await controller.reconcile(controller.runs);
-    expect([controller.api.acceptances, controller.api.backups]).toEqual([['shop.web reviewed'], []]);
-    expect(readStatus('allowed')).toMatchObject({ phase: 'Pending' });
+    expect(controller.api.confirmations).toHaveLength(2);
+    expect(controller.kube.get(runPath('releases'))!.status).toMatchObject({ phase: 'Pending' });
     controller.api.hasMaintenanceWorker = true;
     await controller.runs.reconcileAll(new Date(Date.now() + 30_000));
-    expect([controller.api.acceptances.length, controller.api.backups.length]).toEqual([2, 1]);
+    expect([controller.api.confirmations.length, controller.api.backups.length]).toEqual([3, 2]);
   });
 
   it('requests a second backup if a run joined a backup that was already running', async () => {

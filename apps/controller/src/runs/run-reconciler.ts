@@ -21,17 +21,6 @@ import { type NextStatus, toFailedStatus } from './final-status.ts';
 const MAX_RUNS_PER_ROUND = 10;
 
 /**
- * A namespace needs permission to resume retention, because retention's safety checks also protect the backups from an
- * intruder in the namespace.
- */
-const ACCEPTANCE_NOT_ALLOWED = {
-  code: 'run.not-allowed',
-  message: 'This namespace may not resume retention.',
-  advice:
-    'An administrator can confirm the incident in the console, or set allowAcceptRetention in controller.rules.',
-};
-
-/**
  * Reconciles the BackupRuns of one management cluster. A round may be interrupted anywhere, and two
  * controllers may run at once.
  */
@@ -145,9 +134,8 @@ export class RunReconciler {
     try {
       if (status.phase === 'Pending') {
         const place = { management: managementCluster.name, namespace: namespace! };
+        // Releasing needs a permission, because a hold also protects the backups from an intruder in the namespace.
         const mayRelease = findMatchingRule(this.#rules, place)?.allowAcceptRetention === true;
-        if (run.spec.acceptRetention !== undefined && !mayRelease)
-          return toFailedStatus(status, ACCEPTANCE_NOT_ALLOWED, now);
         if (!(await confirmIncidents(runContext, mayRelease, this.#acceptanceRequestedAtByRunUid)))
           return { ...status, waitsFor: 'Waiting for the maintenance worker to release the restore points.' };
       }

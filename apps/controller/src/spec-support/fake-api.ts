@@ -18,11 +18,7 @@ export class FakeApi implements KlosetApi {
   readonly snapshots = new Map<string, Readonly<Record<string, string>>>();
   /** A log of registrations and removals, in order. */
   readonly writes: string[] = [];
-  readonly backups: { cluster: string; key: string; newCluster?: boolean | undefined }[] = [];
-  /** The clusters that have a mass deletion which can be acknowledged. */
-  readonly deletions = new Set<string>();
-  /** The requests to accept retention, as `CLUSTER SNAPSHOT`. */
-  readonly acceptances: string[] = [];
+  readonly backups: { cluster: string; key: string }[] = [];
   readonly confirmations: Parameters<KlosetApi['confirmIncidents']>[] = [];
   hasMaintenanceWorker = true;
   readonly jobs = new Map<string, Partial<JobView>>();
@@ -72,21 +68,8 @@ export class FakeApi implements KlosetApi {
     return Promise.resolve({ state: this.hasMaintenanceWorker ? 'done' : 'waiting' });
   }
 
-  acknowledgeMassDeletions(cluster: string): Promise<void> {
-    return this.deletions.delete(cluster)
-      ? Promise.resolve()
-      : Promise.reject(problem(404, 'problem.not-found'));
-  }
-
-  acceptRetention(cluster: string, snapshot: string): ReturnType<KlosetApi['acceptRetention']> {
-    this.acceptances.push(`${cluster} ${snapshot}`);
-    return Promise.resolve({ state: this.hasMaintenanceWorker ? 'done' : 'waiting' });
-  }
-
-  requestBackup(
-    ...[cluster, key, , newCluster]: Parameters<KlosetApi['requestBackup']>
-  ): ReturnType<KlosetApi['requestBackup']> {
-    this.backups.push({ cluster, key, newCluster });
+  requestBackup(cluster: string, key: string): ReturnType<KlosetApi['requestBackup']> {
+    this.backups.push({ cluster, key });
     const id = `job ${this.backups.length}`;
     const job = { id, cluster, state: 'running', ...this.joins } as JobView;
     this.jobs.set(id, job);

@@ -18,7 +18,7 @@ export const CONFIG_FILES = {
 /** Environment variables that default to the path of a file in the configuration folder, unless that file is missing or empty. */
 const FILE_VARIABLES = {
   ETCD_KLOSET_WRITER_KEY_FILE: CONFIG_FILES.writerKey,
-  ETCD_KLOSET_KEEPER_KEY_FILE: CONFIG_FILES.maintenanceKey,
+  ETCD_KLOSET_HOST_MAINTENANCE_KEY: CONFIG_FILES.maintenanceKey,
   AWS_SHARED_CREDENTIALS_FILE: CONFIG_FILES.s3Credentials,
 } as const;
 

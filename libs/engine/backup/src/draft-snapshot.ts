@@ -61,11 +61,6 @@ export interface BackupOptions extends Observer, AttachOptions {
   /** Marks a backup that was requested outside the schedule, and says how long retention keeps it. */
   readonly keepForMs?: number | undefined;
   readonly request?: SnapshotSummary['request'];
-  /**
-   * Declares that the name refers to this cluster from now on. By default, the backup tries to detect whether
-   * it is the same cluster.
-   */
-  readonly isNewCluster?: boolean | undefined;
   /** The cluster has a change log, which is verified against the rows that etcd still has. Default: false. */
   readonly verifyChangeLog?: boolean | undefined;
   /** Called where the change log differs from etcd. The snapshot has etcd's data. */
@@ -239,8 +234,8 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
   { options, client, recordOptions, now, signal, cleanups, ...startupTasks }: Backup,
   makeSink: MakeSink<Sink>,
 ): Promise<Drafted<Sink> | undefined> {
-  const { fullEveryMs, isNewCluster, proof: proofScope = 'all', spoolFolder } = options;
-  if (fullEveryMs === undefined || isNewCluster === true || proofScope !== 'all') return undefined;
+  const { fullEveryMs, proof: proofScope = 'all', spoolFolder } = options;
+  if (fullEveryMs === undefined || proofScope !== 'all') return undefined;
   const [cluster, parent] = await Promise.all([
     startupTasks.cluster,
     startupTasks.parent,
@@ -335,7 +330,6 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     // A cluster with a change log also needs the basis for incremental snapshots, because the follower's extra base
     // snapshots are incremental.
     isBasis: options.fullEveryMs !== undefined || options.verifyChangeLog === true,
-    isNewCluster: options.isNewCluster,
     facts: {
       ...buildLiveBackupMetadata(options),
       time: spooledStream.time,

@@ -28,7 +28,7 @@ export interface DataLoss {
 }
 
 /**
- * Returns the data loss that precedes a snapshot, unless the data had been restored or `backup --new-cluster` had accepted the loss. It
+ * Returns the data loss that precedes a snapshot, unless the data had been restored or an operator had confirmed the loss. It
  * needs no owner key, and no request for an ordinary snapshot.
  *
  * @throws StorageError; the signal's reason

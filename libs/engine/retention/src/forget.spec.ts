@@ -187,7 +187,6 @@ describe('forgetting', () => {
     expect(await applyForgetPlan(found)).toEqual(later.slice(1, 3));
 
     const incidentIds = found.incidents.map(({ id }) => id);
-    expect((await plan({ last: 2 }, { assumeConfirmed: incidentIds })).anomaly).toBeUndefined();
     await confirmIncidents(
       { ...cluster, ring: createCredentialRing(issueWriterCredential(test.bundle)) },
       incidentIds,

@@ -39,8 +39,6 @@ export interface ForgetOptions {
     | undefined;
   /** Only snapshots with these labels are considered. Default: all. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** Plans as if this key had confirmed these incidents, for a preview. */
-  readonly assumeConfirmed?: readonly string[] | undefined;
   /** Set if a prune with the same overrides follows. Only then is the recovery window of a cluster without a policy known. */
   readonly isFollowedByPrune?: boolean | undefined;
   /** See `decideNeeded`. */
@@ -80,23 +78,14 @@ export interface ForgetPlan {
  * @throws KlosetStoreError `retention.bad-rules`; StorageError
  */
 export async function planForget(cluster: Cluster, options: ForgetOptions = {}): Promise<ForgetPlan> {
-  const { labels, signal, minReplayLimitBytes, assumeConfirmed = [] } = options;
+  const { labels, signal, minReplayLimitBytes } = options;
   const read = await withChangeLog(await readClusterState(cluster, { signal }), signal);
-  const confirmations = [
-    ...read.decisions.confirmations,
-    { signer: cluster.ring.role, incidents: assumeConfirmed },
-  ];
   const { stored } = read.decisions;
   const now = await cluster.store.storage.now().catch(() => new Date());
   const { promised: policy, listed, findSource } = resolveClusterPolicy(cluster, stored, options.overrides);
   const rules = listed.retention;
   if (rules !== undefined) validateRetentionRules(rules);
-  const state = await withMassDeletions(
-    { ...read, decisions: { ...read.decisions, confirmations } },
-    policy,
-    now,
-    signal,
-  );
+  const state = await withMassDeletions(read, policy, now, signal);
   const promised = await readNeeded(state, policy, now, minReplayLimitBytes);
   const isNeededAgain = ({ id, state }: HistorySnapshot): boolean =>
     state === 'expired' &&

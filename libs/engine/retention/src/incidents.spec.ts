@@ -1,5 +1,4 @@
 import {
-  type Cluster,
   type Confirmation,
   findKeyLosses,
   type KeyRole,
@@ -9,7 +8,7 @@ import { HOUR_MS } from '@etcd-kloset/timing';
 import { type Decisions, type HistorySnapshot } from './history.ts';
 import { type Incident } from './incident.ts';
 import { findIncidents, getConfirmationEffect } from './incidents.ts';
-import { findAnomaly, listAcceptableIncidentIds } from './review.ts';
+import { findAnomaly } from './review.ts';
 import { isDeletionConfirmedAsKeyLoss, isKeyLossConfirmed } from './same-incident.ts';
 import {
   at,
@@ -187,12 +186,6 @@ it('incidents are listed oldest first, and the first unconfirmed one about snaps
     { code: 'retention.wrong-time', message: incidents[1]!.message, snapshot: idAt(5) },
     { code: 'retention.collapse', message: incidents[2]!.message, snapshot: idAt(2) },
     undefined,
-  ]);
-  const listAcceptable = (role: KeyRole): string[] =>
-    listAcceptableIncidentIds({ ring: { role } } as Cluster, incidents);
-  expect([listAcceptable('owner'), listAcceptable('keeper')]).toEqual([
-    [incidents[1]!.id, incidents[2]!.id],
-    [incidents[2]!.id],
   ]);
 });
 

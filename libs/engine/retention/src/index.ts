@@ -22,12 +22,7 @@ export {
 export { formatLostPeriods, type LostPeriod } from './lost-periods.ts';
 export { formatRetentionPreview, previewRetention, type RetentionPreview } from './preview.ts';
 export { prune } from './prune.ts';
-export {
-  type HistoryReview,
-  type RetentionAnomaly,
-  reviewHistory,
-  listAcceptableIncidentIds,
-} from './review.ts';
+export { type HistoryReview, type RetentionAnomaly, reviewHistory } from './review.ts';
 export { isDeletionConfirmedAsKeyLoss, type KeyLossSpan } from './same-incident.ts';
 export { applySettlement, planSettlement, type Settlement } from './settle-violations.ts';
 export { KEY_NAMES, VIOLATION_ADVICE } from './violations.ts';

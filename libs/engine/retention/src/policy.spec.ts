@@ -29,7 +29,7 @@ import { forgetSnapshot, unforget, pinSnapshot } from './pin-or-forget-one.ts';
 import { extendLocks } from './locks.ts';
 import { previewRetention } from './preview.ts';
 import { applySettlement, planSettlement } from './settle-violations.ts';
-import { reviewHistory, listAcceptableIncidentIds } from './review.ts';
+import { reviewHistory } from './review.ts';
 import { prune, type RetentionPruneOptions } from './prune.ts';
 import { type ForgetOptions, applyForgetPlan, planForget } from './forget.ts';
 import { createMemoryStorage } from '@etcd-kloset/kloset/testing';
@@ -265,11 +265,12 @@ describe("under the owner's policy", () => {
     expect((await planSettlement(owner, 'reverse')).forget).toEqual([]);
   });
 
-  it("the owner's acceptance settles a loss, but no violation", async () => {
+  it("the owner's confirmation settles a loss, but no violation", async () => {
     await backUp(1, HOUR, { rows: { total: 1000, new: 0 } });
     await recordOverride(host, { kind: 'recovery-window' });
     await backUp(30, 1000, { rows: { total: 3, new: 0 } });
-    await confirmIncidents(owner, listAcceptableIncidentIds(owner, (await reviewHistory(owner)).incidents));
+    const loss = (await reviewHistory(owner)).incidents.find(({ isViolation }) => !isViolation)!;
+    await confirmIncidents(owner, [loss.id]);
     expect(await listHolds()).toEqual([['recovery-window', false]]);
   });
 

@@ -7,7 +7,7 @@ import {
   resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
 import { type Incident } from './incident.ts';
-import { findIncidents, getConfirmationEffect } from './incidents.ts';
+import { findIncidents } from './incidents.ts';
 import { type ClusterState, readClusterState } from './read-history.ts';
 
 export interface HistoryReview {
@@ -70,12 +70,4 @@ export function findAnomaly(incidents: readonly Incident[]): RetentionAnomaly | 
       snapshot: incident.evidenceIds.at(-1)!,
     }
   );
-}
-
-/** Returns the incidents about snapshots that a confirmation by this key would silence or release. */
-export function listAcceptableIncidentIds({ ring }: Cluster, incidents: readonly Incident[]): string[] {
-  return incidents
-    .filter(({ kind, isViolation }) => !isViolation || kind === 'wrong-time')
-    .filter((incident) => getConfirmationEffect(ring.role, incident) !== 'none')
-    .map(({ id }) => id);
 }

@@ -1,4 +1,5 @@
 import {
+  confirmIncidents,
   chunkName,
   DEFAULT_POLICY,
   type ProtectionPolicy,
@@ -156,7 +157,8 @@ describe('a run of `forget`', () => {
     }
     const { incidents, unreadable, decisions } = await planForget(test.host);
     expect([unreadable, decisions[0]!.reasons]).toEqual([[ids[1]], ['held']]);
-    expect(await planForget(test.host, { assumeConfirmed: [incidents[0]!.id] })).toMatchObject({
+    await confirmIncidents(test.host, [incidents[0]!.id]);
+    expect(await planForget(test.host)).toMatchObject({
       incidents: [],
       decisions: [{ keep: false }, { keep: true }],
     });

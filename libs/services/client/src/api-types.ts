@@ -178,28 +178,6 @@ export interface paths {
     patch: operations['patchCluster'];
     trace?: never;
   };
-  '/v1/clusters/{cluster}/acknowledgements': {
-    parameters: {
-      query?: never;
-      header?: never;
-      path?: never;
-      cookie?: never;
-    };
-    get?: never;
-    put?: never;
-    /**
-     * Acknowledge a mass deletion, which closes the problem
-     * @description Prefer POST /v1/clusters/{cluster}/confirmations, which covers only what its caller has seen.
-     *
-     *     Needs the role `operator`.
-     */
-    post: operations['acknowledgeProblem'];
-    delete?: never;
-    options?: never;
-    head?: never;
-    patch?: never;
-    trace?: never;
-  };
   '/v1/clusters/{cluster}/backups': {
     parameters: {
       query?: never;
@@ -438,28 +416,6 @@ export interface paths {
     get: operations['previewRetention'];
     put?: never;
     post?: never;
-    delete?: never;
-    options?: never;
-    head?: never;
-    patch?: never;
-    trace?: never;
-  };
-  '/v1/clusters/{cluster}/retention/accept': {
-    parameters: {
-      query?: never;
-      header?: never;
-      path?: never;
-      cookie?: never;
-    };
-    get?: never;
-    put?: never;
-    /**
-     * Accept a cluster’s snapshots and release the held ones
-     * @description Confirms the incidents up to a snapshot. Prefer POST /v1/clusters/{cluster}/confirmations, which names them.
-     *
-     *     Needs the role `admin`.
-     */
-    post: operations['acceptRetention'];
     delete?: never;
     options?: never;
     head?: never;
@@ -1756,13 +1712,6 @@ export interface components {
       /** @description True if the request joined a backup that had not started yet: `job` is that backup. */
       joined: boolean;
     };
-    AcceptRequest: {
-      /**
-       * @description The `newest` snapshot from the preview. Later snapshots are not accepted.
-       * @example 20261124t193145123z-9f86d081
-       */
-      snapshot: string;
-    };
     AccessRecord: {
       /** @enum {string} */
       action: 'read' | 'restore' | 'recover' | 'delete';
@@ -1778,10 +1727,6 @@ export interface components {
     };
     AccessRecordId: {
       id: string;
-    };
-    Acknowledgement: {
-      /** @description The id of the problem. Default: all open mass deletions of the cluster. */
-      problem?: string;
     };
     Activity: {
       deletions: number;
@@ -1805,8 +1750,6 @@ export interface components {
       labels?: {
         [key: string]: string;
       };
-      /** @description Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. This needs the operator role. Prefer POST /v1/clusters/{cluster}/confirmations, which names the incident. */
-      newCluster?: boolean;
     };
     Burst: {
       /** @description One for each object, at most 500. */
@@ -7603,7 +7546,7 @@ export interface components {
       /** @description The periods that point-in-time recovery no longer reaches after the next prune, oldest first. */
       lostPeriods: components['schemas']['LostPeriod'][];
       /**
-       * @description The snapshot id to pass to `/retention/accept`.
+       * @description The id of the newest snapshot.
        * @example 20261124t193145123z-9f86d081
        */
       newest?: string;
@@ -9728,150 +9671,6 @@ export interface operations {
       };
     };
   };
-  acknowledgeProblem: {
-    parameters: {
-      query?: never;
-      header?: never;
-      path: {
-        /** @description The name of a cluster. */
-        cluster: string;
-      };
-      cookie?: never;
-    };
-    requestBody?: {
-      content: {
-        /**
-         * @example {
-         *       "problem": "etcd.mass-deletion/main/prod/81734"
-         *     }
-         */
-        'application/json': components['schemas']['Acknowledgement'];
-      };
-    };
-    responses: {
-      /** @description The acknowledgement is in the store. */
-      204: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content?: never;
-      };
-      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
-      400: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Authentication required: `auth.unauthenticated`. */
-      401: {
-        headers: {
-          /** @description `Bearer`. */
-          'WWW-Authenticate': string;
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Forbidden: `auth.role-needed`. */
-      403: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Not found: `cluster.unknown`, `problem.not-found`. */
-      404: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Request timeout: `http.too-slow`. */
-      408: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Conflict with the current state: `incident.still-open`. */
-      409: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Request too large: `http.too-large`. */
-      413: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Unsupported media type: `http.wrong-type`. */
-      415: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Invalid request: `http.bad-body`. */
-      422: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Too many requests: `http.too-many`. */
-      429: {
-        headers: {
-          /** @description Seconds. */
-          'Retry-After': string;
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Internal server error: `service.failed`. */
-      500: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
-      503: {
-        headers: {
-          /** @description Seconds. */
-          'Retry-After': string;
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-    };
-  };
   listBackups: {
     parameters: {
       query?: {
@@ -11314,164 +11113,6 @@ export interface operations {
         };
       };
       /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `store.hangs`. */
-      503: {
-        headers: {
-          /** @description Seconds. */
-          'Retry-After': string;
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-    };
-  };
-  acceptRetention: {
-    parameters: {
-      query?: {
-        /** @description Default: the cluster’s own store. */
-        store?: string;
-      };
-      header?: never;
-      path: {
-        /** @description The name of a cluster. */
-        cluster: string;
-      };
-      cookie?: never;
-    };
-    requestBody: {
-      content: {
-        /**
-         * @example {
-         *       "snapshot": "20261124t193145123z-9f86d081"
-         *     }
-         */
-        'application/json': components['schemas']['AcceptRequest'];
-      };
-    };
-    responses: {
-      /** @description The change was applied. */
-      200: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/json': components['schemas']['KeeperOrder'];
-        };
-      };
-      /** @description The change is queued for the `store-keeper` service. */
-      202: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/json': components['schemas']['KeeperOrder'];
-        };
-      };
-      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
-      400: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Authentication required: `auth.unauthenticated`. */
-      401: {
-        headers: {
-          /** @description `Bearer`. */
-          'WWW-Authenticate': string;
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Forbidden: `key.needs-keeper`, `auth.role-needed`. */
-      403: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Not found: `cluster.unknown`, `store.unknown`, `snapshot.not-found`. */
-      404: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Request timeout: `http.too-slow`. */
-      408: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Request too large: `http.too-large`. */
-      413: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Unsupported media type: `http.wrong-type`. */
-      415: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Invalid request: `http.bad-body`. */
-      422: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Too many requests: `http.too-many`. */
-      429: {
-        headers: {
-          /** @description Seconds. */
-          'Retry-After': string;
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Request headers too large: `http.headers-too-large`. */
-      431: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Internal server error: `service.failed`. */
-      500: {
-        headers: {
-          [name: string]: unknown;
-        };
-        content: {
-          'application/problem+json': components['schemas']['Problem'];
-        };
-      };
-      /** @description Service unavailable: `service.stopping`, `definitions.no-key`, `order.not-authentic`, `redis.unreachable`, `redis.full`, `storage.unreachable`. */
       503: {
         headers: {
           /** @description Seconds. */

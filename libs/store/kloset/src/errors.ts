@@ -45,8 +45,6 @@ export type StoreErrorCode =
   | 'retention.bad-rules'
   /** Retention holds earlier restore points, because a snapshot suggests that the cluster lost its data. */
   | 'retention.collapse'
-  /** Releases up to 0.4 stopped retention, because snapshots arrived much faster than the backup interval. */
-  | 'retention.too-many'
   /** Retention holds earlier restore points, because the time of a snapshot is not plausible. */
   | 'retention.wrong-time'
   /** The named incidents can only be closed together with others that were not named. */

@@ -153,7 +153,6 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
     emptyAnswers: [['--label', `${UNKNOWN}=1`]],
   },
   audit: { usages: [{ args: () => [], prints: () => /prod, from / }] },
-  stats: { usages: [{ args: () => [], prints: () => /prod +3 / }] },
   show: {
     usages: [{ args: () => ['latest'], prints: ({ ids }) => RegExp(ids.newest) }],
     unmatched: () => [[UNKNOWN]],
@@ -257,14 +256,12 @@ export const COMMAND_TABLE: Readonly<Record<string, Row>> = {
     ],
     unmatched: () => [[UNKNOWN], [UNKNOWN, '--undo']],
   },
-  unpin: { usages: [{ args: ({ ids }) => [ids.pinned], isDone: isUnpinned }], unmatched: () => [[UNKNOWN]] },
   'policy show': { usages: [{ args: () => [], prepare: setPolicy, prints: () => /--keep-last 9/ }] },
   'policy set': { usages: [{ args: () => ['--keep-last', '9', '--yes'] }] },
   confirm: {
     usages: [{ args: () => ['--dry-run'], prepare: violatePolicy, prints: () => /violation\// }],
     unmatched: () => [[UNKNOWN, '--yes']],
   },
-  'policy agree': { usages: [{ args: () => ['--yes'], prepare: violatePolicy }] },
   'policy reverse': { usages: [{ args: () => ['--yes'], prepare: violatePolicy }] },
   'keys list': {
     usages: [{ args: () => [], prints: () => /carol/ }],

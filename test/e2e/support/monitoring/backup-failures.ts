@@ -219,7 +219,7 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
       await site.backUp();
       await site.call('POST', '/v1/stores/main/maintenance/prune');
     },
-    remedy: (site) => site.call('POST', '/v1/clusters/prod/acknowledgements'),
+    remedy: (site) => site.confirmWithApi(),
   },
   {
     title: 'a snapshot is dated in the future',
@@ -234,7 +234,7 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
       );
       await site.backUp();
     },
-    remedy: (site) => site.command(['forget', '--cluster', 'prod', '--keep-last', '9', '--accept']),
+    remedy: (site) => site.confirmWithCommand(),
   },
   {
     title: 'a cluster that backs itself up still uses the key from before a rotation',
@@ -328,7 +328,7 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
       await followWrites(site, 1, 'SIGKILL');
       await site.jump(10 * MINUTE_MS);
     },
-    remedy: (site) => site.command(['status', '--acknowledge']),
+    remedy: (site) => site.confirmWithCommand(),
   },
   {
     title: 'the etcd of a follower stops',

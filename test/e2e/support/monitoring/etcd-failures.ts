@@ -109,7 +109,7 @@ function seenByHosts(
 /** The API has only a writer key, whose confirmation releases nothing. */
 const RELEASING_THE_HOLD: NonNullable<FailureRow['followUp']> = {
   code: 'retention.held',
-  remedy: (site) => site.command(['policy', 'agree', '--cluster', 'prod', '--yes']),
+  remedy: (site) => site.confirmWithCommand(),
 };
 
 const THREE_MEMBERS = () => ({ etcd: { members: 3 } });
@@ -245,7 +245,10 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
       await member!.start();
     },
     says: /etcd-kloset recover \S+ --store \S+ --cluster prod --time now/,
-    remedy: (site) => site.call('POST', '/v1/clusters/prod/backups', { newCluster: true }),
+    async remedy(site) {
+      await site.confirmWithApi();
+      await site.call('POST', '/v1/clusters/prod/backups');
+    },
     followUp: RELEASING_THE_HOLD,
   },
   {
@@ -256,7 +259,10 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
       await site.etcd.etcdctl(['put', '/other', 'data']);
       await site.backUp();
     },
-    remedy: (site) => site.backUp('--new-cluster'),
+    async remedy(site) {
+      await site.confirmWithCommand();
+      await site.backUp();
+    },
   },
   {
     title: "a small namespace is deleted under a tenant's prefix, after leases have expired",
@@ -282,7 +288,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
       await client.txn(keys.map((key) => ({ delete: `/tenant-a/${key}` })));
     },
     says: /The namespace shop was deleted\. 2 objects were deleted after revision \d+ \(namespaces: 1, services: 1\).*etcd-kloset revert .*deletion\/.*\/confirmations with .*recover latest/s,
-    remedy: (site) => site.call('POST', '/v1/clusters/prod/acknowledgements'),
+    remedy: (site) => site.confirmWithApi(),
   },
   {
     title: 'most keys of a small cluster are deleted, and then restored',

@@ -15,6 +15,7 @@ import {
 import { pollUntil } from '@etcd-kloset/timing';
 import { parse, stringify } from 'yaml';
 import { type CommandResult, runJson, startCommand } from '../command.ts';
+import { confirmOpenIncidents } from '../confirm-open-incidents.ts';
 import { clientOf } from '../services/api-calls.ts';
 import { type ServiceProcess } from '../services/service-process.ts';
 import { type ServicesStore, type StorePlace } from '../services/test-store.ts';
@@ -210,6 +211,22 @@ export class Installation {
     const problems: OpenProblem[] = [];
     for await (const problem of items) problems.push(problem);
     return problems;
+  }
+
+  /** Confirms the open incidents of `prod` with the owner key. */
+  confirmWithCommand(): Promise<void> {
+    return confirmOpenIncidents(
+      async (...words) =>
+        JSON.parse((await this.command([...words, '--cluster', 'prod', '--json'])).stdout) as unknown,
+    );
+  }
+
+  /** Confirms a cluster's open incidents through the API, as an administrator. */
+  async confirmWithApi(cluster = 'prod'): Promise<void> {
+    const incidents = (await this.listProblems()).flatMap(({ clusters, incident }) =>
+      clusters.includes(cluster) ? (incident ?? []) : [],
+    );
+    await this.call('POST', `/v1/clusters/${cluster}/confirmations`, { incidents });
   }
 
   readCluster(): Promise<components['schemas']['Cluster']> {

@@ -42,10 +42,7 @@ export async function makeServicesStore(
   const writerKeyFile = path.join(parent, `${name}-writer.key`);
   await runJson(['init', folder, '--generate-identity', identityFile], env);
   await runJson(
-    [
-      ...['keys', 'writer', '--store', folder, '--identity-file', identityFile],
-      ...['--output', writerKeyFile],
-    ],
+    [...['keys', 'writer', '--store', folder, '--key-file', identityFile], ...['--output', writerKeyFile]],
     env,
   );
   return { name, folder, identityFile, writerKeyFile };
@@ -53,5 +50,5 @@ export async function makeServicesStore(
 
 /** Returns the CLI options that open the store with the owner key. */
 export function storeArguments({ folder, identityFile }: ServicesStore): string[] {
-  return ['--store', folder, '--identity-file', identityFile];
+  return ['--store', folder, '--key-file', identityFile];
 }

@@ -84,10 +84,6 @@ const backupRequestSchema = z
         description:
           'How long retention keeps the snapshot, within the limit of the cluster’s policy. Default: a week.',
       }),
-    newCluster: z.boolean().optional().meta({
-      description:
-        'Confirms that the name now belongs to a different cluster, such as one that was rebuilt from scratch. This needs the operator role. Prefer POST /v1/clusters/{cluster}/confirmations, which names the incident.',
-    }),
   })
   .meta({ id: 'BackupRequest' });
 

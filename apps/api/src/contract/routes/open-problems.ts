@@ -129,39 +129,6 @@ export const confirmIncidents = defineRoute({
   ],
 });
 
-export const acknowledgeProblem = defineRoute({
-  method: 'post',
-  path: '/v1/clusters/{cluster}/acknowledgements',
-  tag,
-  summary: 'Acknowledge a mass deletion, which closes the problem',
-  description:
-    'Prefer POST /v1/clusters/{cluster}/confirmations, which covers only what its caller has seen.',
-  role: 'operator',
-  audit: { exempt: 'The confirmation entry names the caller.' },
-  params: clusterParams,
-  body: {
-    schema: z
-      .strictObject({
-        problem: z
-          .string()
-          .max(3000)
-          .optional()
-          .meta({ description: 'The id of the problem. Default: all open mass deletions of the cluster.' }),
-      })
-      .meta({ id: 'Acknowledgement' }),
-    optional: true,
-    example: { problem: 'etcd.mass-deletion/main/prod/81734' },
-  },
-  answers: { 204: { description: 'The acknowledgement is in the store.' } },
-  problems: [
-    'cluster.unknown',
-    'problem.not-found',
-    'incident.still-open',
-    'redis.unreachable',
-    ...STORE_UNAVAILABLE,
-  ],
-});
-
 const reportedProblemSchema = z
   .strictObject({
     code: z.enum(['restore.failed', 'restore.stuck', 'restore.refused']),

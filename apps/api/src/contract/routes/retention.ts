@@ -59,17 +59,9 @@ const retentionPage = buildPageSchema('RetentionPage', decisionSchema, {
     .meta({
       description: 'An incident holds restore points of this cluster until an administrator confirms it.',
     }),
-  newest: snapshotId.optional().meta({ description: 'The snapshot id to pass to `/retention/accept`.' }),
+  newest: snapshotId.optional().meta({ description: 'The id of the newest snapshot.' }),
 });
 export type RetentionPage = z.infer<typeof retentionPage>;
-
-const acceptRequestSchema = z
-  .strictObject({
-    snapshot: snapshotId.meta({
-      description: 'The `newest` snapshot from the preview. Later snapshots are not accepted.',
-    }),
-  })
-  .meta({ id: 'AcceptRequest' });
 
 const pinRequestSchema = z
   .strictObject({ until: time.optional().meta({ description: 'When the pin expires. Default: never.' }) })
@@ -113,22 +105,6 @@ export const previewRetention = defineRoute({
   query: z.strictObject({ ...pageQuery, store: storeParameter }),
   answers: { 200: { description: 'One page of its snapshots.', schema: retentionPage } },
   problems: ['cluster.unknown', 'store.unknown', 'redis.unreachable', 'storage.unreachable', 'store.hangs'],
-});
-
-export const acceptRetention = defineRoute({
-  method: 'post',
-  path: '/v1/clusters/{cluster}/retention/accept',
-  tag,
-  summary: 'Accept a cluster’s snapshots and release the held ones',
-  description:
-    'Confirms the incidents up to a snapshot. Prefer POST /v1/clusters/{cluster}/confirmations, which names them.',
-  role: 'admin',
-  audit: { exempt: 'The confirmation entry names the caller.' },
-  params: clusterParams,
-  query: z.strictObject({ store: storeParameter }),
-  body: { schema: acceptRequestSchema, example: { snapshot: '20261124t193145123z-9f86d081' } },
-  answers: orderResponses,
-  problems: ['cluster.unknown', 'store.unknown', ...ORDER_PROBLEMS],
 });
 
 const scopeFields = { cluster: cluster.optional(), store: store.optional() };

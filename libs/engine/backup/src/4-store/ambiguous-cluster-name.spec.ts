@@ -62,7 +62,6 @@ function buildFile(writes: readonly Write[]): Buffer {
 }
 
 interface Backup {
-  readonly isNewCluster?: boolean;
   readonly minutesLater?: number;
   /** Omits the count of keys, as releases up to 0.3 did. */
   readonly isOldRelease?: boolean;
@@ -79,7 +78,7 @@ const ON_PROD_HOST: Backup = {
 async function backUp(
   clusterId: string,
   writes: readonly Write[],
-  { isNewCluster, isOldRelease, minutesLater = 10, members = [], readClusterRevision }: Backup = {},
+  { isOldRelease, minutesLater = 10, members = [], readClusterRevision }: Backup = {},
 ): Promise<SnapshotSummary> {
   minute += minutesLater;
   const time = new Date(STARTED_AT.getTime() + minute * 60_000);
@@ -90,7 +89,6 @@ async function backUp(
   const sink = createLocalSink(cluster, threads);
   const { draft, loadTable } = await draftFile(cluster, scratch, buildFile(writes), sink, {
     startedAt: time,
-    isNewCluster,
     readClusterRevision,
     warnings,
     warn: (each) => warnings.push(each),
@@ -139,7 +137,7 @@ describe('a name that is used for another cluster', () => {
     expect((await latest()).summary.id).toBe(back.id);
   });
 
-  it('is recorded as contested after that, until the other snapshot is gone or until --new-cluster', async () => {
+  it('is recorded as contested after that, until the other snapshot is gone', async () => {
     await backUp('a', rows('prod', 10, 200));
     const other = await backUp('b', rows('staging', 10, 150));
     const contest = async (backup?: Backup) => (await backUp('a', rows('prod', 10, 210), backup)).contestedBy;
@@ -147,8 +145,6 @@ describe('a name that is used for another cluster', () => {
     expect(await contest({ minutesLater: 8 * 24 * 60 })).toBe(other.id);
     await rm(objectPath(`snapshots/${other.id}`));
     expect(await contest()).toBeUndefined();
-    const again = await backUp('b', rows('staging', 10, 150));
-    expect([await contest(), await contest({ isNewCluster: true })]).toEqual([again.id, undefined]);
   });
 
   it('refers to the new cluster after a confirmation in the store, which does not cover the next change', async () => {
@@ -160,10 +156,11 @@ describe('a name that is used for another cluster', () => {
     expect((await backUp('c', rows('again', 10, 100))).lastUnambiguousId).toBe(confirmed.id);
   });
 
-  it('refers to the new cluster after --new-cluster, but not after any length of time', async () => {
+  it('refers to the new cluster after a confirmation, but not after any length of time', async () => {
     const prod = await backUp('a', rows('prod', 10, 200));
     await backUp('b', rows('rebuilt', 10, 150));
-    const said = await backUp('b', rows('rebuilt', 10, 160), { isNewCluster: true });
+    await confirmIncidents(test.cluster, [buildNewClusterIncidentId(prod.id)]);
+    const said = await backUp('b', rows('rebuilt', 10, 160));
     expect([said.lastUnambiguousId, (await latest()).summary.id]).toEqual([undefined, said.id]);
     expect((await backUp('b', rows('rebuilt', 10, 170))).lastUnambiguousId).toBeUndefined();
 
@@ -175,9 +172,10 @@ describe('a name that is used for another cluster', () => {
       ).toBe(third.lastUnambiguousId);
   });
 
-  it('becomes ambiguous if the old cluster is backed up again after --new-cluster', async () => {
-    await backUp('a', rows('prod', 10, 200));
-    const rebuilt = await backUp('b', rows('rebuilt', 10, 150), { isNewCluster: true });
+  it('becomes ambiguous if the old cluster is backed up again after a confirmation', async () => {
+    const prod = await backUp('a', rows('prod', 10, 200));
+    await confirmIncidents(test.cluster, [buildNewClusterIncidentId(prod.id)]);
+    const rebuilt = await backUp('b', rows('rebuilt', 10, 150));
     expect((await backUp('a', rows('prod', 10, 210))).lastUnambiguousId).toBe(rebuilt.id);
   });
 

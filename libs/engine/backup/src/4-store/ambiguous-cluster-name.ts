@@ -189,7 +189,7 @@ export async function findConcurrentFirstBackup(
     cluster,
     snapshotIds.filter((id) => id < previous.id),
   );
-  // Two backups with the same parent usually ran at the same time. A backup with `--new-cluster` is an exception: it can skip
+  // Two backups with the same parent usually ran at the same time. The first backup of a confirmed new cluster is an exception: it can skip
   // another cluster's snapshot and use that snapshot's parent.
   if (previous.parent !== undefined && earlierBackup?.lastUnambiguousId !== undefined) return undefined;
   return earlierBackup?.parent === previous.parent ? earlierBackup : undefined;
@@ -253,7 +253,7 @@ export function findContestingSnapshotId(
 }
 
 /**
- * If the owner has reversed a `--new-cluster`, the name belongs to the cluster before that one again, so the new snapshot is
+ * If the owner has reversed the confirmation of a new cluster, the name belongs to the cluster before that one again, so the new snapshot is
  * compared with that cluster's last backup.
  *
  * @returns like {@link findLastUnambiguousSnapshotId}, whose result `unambiguousId` is

@@ -1,5 +1,5 @@
 import { hasRevisionBumpAfter, type HistoryEnd, type TimelineLink } from '@etcd-kloset/change-log';
-import { type SnapshotSummary, confirmIncidents, buildNewClusterIncidentId } from '@etcd-kloset/kloset';
+import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { findRecordedRestore } from '../4-store/recorded-restores.ts';
 import {
   findAmbiguityWithConcurrentBackup,
@@ -14,7 +14,7 @@ import { type ChosenParent, type RecordOptions, type ScannedContent } from './re
 
 /** Determines the fields of a summary that say whether it continues the cluster of the earlier snapshots. */
 export async function identifyCluster(
-  { cluster, facts: snapshotMetadata, isAlreadyCompared, isNewCluster, signal }: RecordOptions,
+  { cluster, facts: snapshotMetadata, isAlreadyCompared, signal }: RecordOptions,
   parent: ChosenParent,
   {
     end: storedHistoryEnd,
@@ -88,8 +88,6 @@ export async function identifyCluster(
   const unambiguousId = foundId && (await skipRejectedCluster(cluster, newSnapshot, foundId, parent.listing));
   if (unambiguousId === undefined)
     return newSnapshot.isRolledBack ? { ...(await newSnapshot.findRecordedRestore(previousSnapshot)) } : {};
-  if (isNewCluster === true) await confirmIncidents(cluster, [buildNewClusterIncidentId(unambiguousId)]);
-  else if (!(await isNewClusterConfirmed(cluster, unambiguousId)))
-    return { lastUnambiguousId: unambiguousId };
+  if (!(await isNewClusterConfirmed(cluster, unambiguousId))) return { lastUnambiguousId: unambiguousId };
   return { newClusterAfter: unambiguousId };
 }

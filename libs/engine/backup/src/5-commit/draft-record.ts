@@ -127,7 +127,7 @@ export async function buildSnapshotDraft(
       restoredFrom,
       restoredTo,
       contestedBy:
-        options.isNewCluster === true || newClusterAfter !== undefined
+        newClusterAfter !== undefined
           ? undefined
           : findContestingSnapshotId(
               options.facts,

@@ -32,8 +32,6 @@ export interface RecordOptions extends Observer {
   readonly facts: SnapshotFacts;
   /** True for a copy, which was already compared with its predecessor when it was first taken. */
   readonly isAlreadyCompared?: boolean | undefined;
-  /** The user has declared that the name now refers to this cluster. */
-  readonly isNewCluster?: boolean | undefined;
   /** Whether to verify the change log against the rows that etcd still has. */
   readonly verifyChangeLog?: boolean | undefined;
   /** Set for a backup of a live cluster, whose timeline has to be detected. */

@@ -45,8 +45,6 @@ export interface ImportOptions extends Observer, AttachOptions, TimeZoneOptions 
   readonly time?: Date | undefined;
   /** Accepts a copied database file, which has no trailing checksum, like `etcdutl --skip-hash-check`. */
   readonly skipHashCheck?: boolean | undefined;
-  /** Declares that, from now on, the cluster name refers to the etcd cluster that this file came from. */
-  readonly isNewCluster?: boolean | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** The members of the source cluster, if known. A recovery builds the new cluster from them. */
   readonly members?: readonly KnownMember[] | undefined;
@@ -172,7 +170,6 @@ export async function importSnapshot(
         ),
       buildOpaqueVerdict: (reason) =>
         buildUnverifiedVerdict(`the file was stored as an opaque snapshot: ${reason}`, []),
-      isNewCluster: options.isNewCluster,
       warnings,
       attachments: [...attachedFiles, ...archiveAttachments],
       parent: parentPromise,

@@ -15,8 +15,8 @@ export const STORE_TASKS = ['prune', 'check'] as const;
 export type StoreTask = (typeof STORE_TASKS)[number];
 
 /**
- * The commands that users can send to the maintenance worker: pin a snapshot, unpin it, or accept a cluster's
- * snapshots so that retention resumes.
+ * The commands that users can send to the maintenance worker: pin a snapshot, unpin it, or confirm
+ * incidents, which releases the restore points that they hold.
  */
 export const ORDERS = ['pin', 'unpin', 'accept'] as const;
 export type OrderKind = (typeof ORDERS)[number];
@@ -27,7 +27,7 @@ const orderSchema = z.strictObject({
   snapshot,
   /** When the pin expires. Without this, the snapshot stays pinned until it is unpinned. */
   until: time.optional(),
-  /** The incidents that an `accept` order confirms. Default: those up to the snapshot. */
+  /** The incidents that an `accept` order confirms. */
   incidents: z.array(z.string().max(200)).max(1000).optional(),
   requestedAt: time,
   /** The API's signature, which prevents other Redis clients from forging commands. */
@@ -50,7 +50,8 @@ export const maintenanceJobSchema = z
   .refine(
     ({ task, order }) => (ORDERS as readonly string[]).includes(task) === (order !== undefined),
     'order is required for pin, unpin and accept, and not allowed for other tasks',
-  );
+  )
+  .refine(({ task, order }) => task !== 'accept' || order?.incidents !== undefined, 'accept needs incidents');
 export type MaintenanceJob = z.infer<typeof maintenanceJobSchema>;
 
 /** The maintenance tasks of a cluster, the most urgent first. */

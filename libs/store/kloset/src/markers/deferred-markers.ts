@@ -86,7 +86,5 @@ export function withMarkersBufferedIfFull(store: Store): Store {
 
 function isWrittenByForget(name: string): boolean {
   const { kind, id } = parseObjectName(name);
-  return (
-    kind === 'forgotten' || kind === 'fence' || (kind === 'journal' && /-(confirmation|decision)-/.test(id))
-  );
+  return kind === 'forgotten' || kind === 'fence' || (kind === 'journal' && id.includes('-decision-'));
 }

@@ -17,7 +17,6 @@ export interface DurationSetting {
   readonly isRequired?: true;
   /** The option of `policy set`, in camel case. */
   readonly option?: string;
-  readonly formerOption?: string;
   /** Set for a limit that `status` and the hosts' variables take too: its help there. */
   readonly statusHelp?: string;
   /** Its place in the configuration file: in `clusters.NAME` or in `stores.NAME.maintenance`. */
@@ -61,7 +60,6 @@ export const DURATION_SETTINGS = {
     defaultMs: 7 * DAY_MS,
     isRequired: true,
     option: 'keepChangeLog',
-    formerOption: 'keepFollowed',
     yaml: {
       section: 'maintenance',
       name: 'recoveryWindow',
@@ -97,7 +95,6 @@ export const DURATION_SETTINGS = {
     about: 'how far continuous backup may be behind',
     stricter: 'shorter',
     option: 'maxLag',
-    formerOption: 'maxBehind',
     statusHelp:
       'fail if the newest change stored by continuous backup is older than this; 5m suits Kubernetes, which writes constantly',
   },
