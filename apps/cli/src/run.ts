@@ -15,6 +15,7 @@ import {
   normalizeBooleanFlags,
 } from './options/resolve-options.ts';
 import { exitCodeForError, formatFailure } from './output/failure.ts';
+import { formatOfferedCommand } from './output/offered-command.ts';
 import { createEscapingWriter, prepareMessage } from './output/escaping-writer.ts';
 import { createReporter } from './output/report.ts';
 import { measureTerminal } from './output/terminal/fit-text.ts';
@@ -112,6 +113,10 @@ export async function runCommandLine(words: readonly string[], host: Host): Prom
         environment,
         signal,
       });
+    } catch (error) {
+      const offeredCommand = formatOfferedCommand(error, definition, positional, words);
+      if (offeredCommand !== undefined) getFailureAdvice = () => offeredCommand;
+      throw error;
     } finally {
       report.endProgress();
     }

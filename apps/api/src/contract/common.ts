@@ -202,6 +202,7 @@ export const RESTORE_POINT_ERRORS = [
   'moment.no-times',
   'moment.none',
   'moment.ambiguous',
+  'moment.doubtful',
 ] as const;
 /** The parameters that narrow down a snapshot reference. */
 export const snapshotScope = {

@@ -99,6 +99,7 @@ const LIBRARY_STATUSES = {
   'moment.no-times': 409,
   'moment.none': 409,
   'moment.ambiguous': 409,
+  'moment.doubtful': 409,
   'restore.opaque': 409,
   'restore.not-equal': 409,
   'restore.bad-bump': 422,

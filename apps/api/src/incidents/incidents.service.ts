@@ -79,10 +79,8 @@ export class IncidentsService {
       signal,
     );
     const { snapshot, store } = restorePoint;
-    const { time, warnings, ...preview } = await previewRestorePoint(
-      restorePoint,
-      { ...query, reference: snapshotIdOrLatest },
-      () => this.restorePoints.readCatalog({ cluster, store }),
+    const { time, warnings, ...preview } = await previewRestorePoint(restorePoint, () =>
+      this.restorePoints.readCatalog({ cluster, store }),
     );
     return { ...preview, cluster, store, snapshot, time: time.toISOString(), warnings: [...warnings] };
   }

@@ -88,7 +88,7 @@ export class RestorePointsService {
     signal?: AbortSignal,
   ): Promise<SelectedPoint & { readonly store: string }> {
     return this.#lookUpRestorePoint(caller, query, (openedStore, request) =>
-      selectRestorePoint(openedStore, { ...request, ...options, isCommandLine: false }, signal),
+      selectRestorePoint(openedStore, { ...request, ...options }, signal),
     );
   }
 

@@ -146,7 +146,8 @@ describe('the requests for a change log with an interval of one second', () => {
       [{ reference: snapshotIds[0]!, revision: 61 }, 61],
       [{ time: timeOf(newest - 70) }, newest - 70],
       [{ time: 'now' }, newest],
-      [{}, 0],
+      [{}, newest],
+      [{ reference: snapshotIds.at(-1)! }, 0],
     ];
     for (const [request, revision] of cases) {
       const restored = await restore(request);

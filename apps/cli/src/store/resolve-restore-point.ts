@@ -65,7 +65,7 @@ export async function warnAboutNewerChanges(
   snapshot: OpenedSnapshot,
   { report, signal }: Context,
 ): Promise<void> {
-  (await listSnapshotWarnings({ ...snapshot, isLatest: false })).forEach(report.warn);
+  (await listSnapshotWarnings(snapshot)).forEach(report.warn);
   const newestWrite = await findNewestWriteAfterSnapshot(snapshot, signal);
   if (newestWrite !== undefined) report.warn(describeNewerWrites(newestWrite));
 }

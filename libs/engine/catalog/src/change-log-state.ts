@@ -120,7 +120,7 @@ export async function readChangeLogState(
   };
 }
 
-export function readHistorySinceLatestSnapshot(
+function readHistorySinceLatestSnapshot(
   cluster: Cluster,
   latest: SnapshotSummary,
   signal: AbortSignal | undefined,

@@ -11,8 +11,17 @@ beforeEach(async () => {
 });
 
 const containing = (text: string): string => expect.stringContaining(text) as string;
-const resolveNow = (name?: string): Promise<string[]> =>
-  prod.resolve({ second: 'now', ...(name !== undefined && { name }) });
+/** Without a name, it also tests that `latest` means the same with and without the time `now`. */
+async function resolveNow(name?: string): Promise<string[]> {
+  const result = await prod.resolve({ second: 'now', ...(name !== undefined && { name }) });
+  if (name === undefined) expect(await prod.resolve({})).toEqual(result);
+  return result;
+}
+const refusal = (revision: number, reason: string, offer: string): string[] => [
+  'moment.doubtful',
+  `the writes after revision ${revision} cannot be restored: ${reason}`,
+  containing(`name snapshot ${offer}.`),
+];
 const findNewestWrite = (name: string) =>
   findNewestWriteAfterSnapshot({ cluster: prod.cluster, summary: prod.snapshots[name]! });
 const readState = (name: string) => readChangeLogState(prod.cluster, prod.snapshots[name]!);
@@ -57,7 +66,9 @@ describe('the newest write', () => {
       ['A 11'],
       { revision: 11, time: at(10) },
     ]);
-    expect(await resolveNow('B')).toEqual(['B 6', containing('a timeline that has no snapshot')]);
+    expect(await resolveNow('B')).toEqual(
+      refusal(6, 'the newest changes belong to a timeline that has no snapshot', 'B with revision 6'),
+    );
   });
 
   it('is refused after a data loss, also behind a later import', async () => {
@@ -78,9 +89,6 @@ describe('the newest write', () => {
 });
 
 describe('stored changes that cannot be restored', () => {
-  const warning = (reason: string): string =>
-    `newer changes are stored, but cannot be restored from snapshot A: ${reason}`;
-
   it.each<[string, () => Promise<unknown>, number, number]>([
     ['the change log has a gap after revision 11', () => prod.follow(13, [40]), 14, 40],
     [
@@ -128,7 +136,8 @@ describe('stored changes that cannot be restored', () => {
   ])('are reported everywhere: %s', async (unusable, damage, revision, second) => {
     await prod.follow(10, [10]);
     await damage();
-    expect(await resolveNow()).toEqual(['A 11', warning(unusable)]);
+    expect(await resolveNow()).toEqual(refusal(11, unusable, 'A with revision 11'));
+    expect(await prod.resolve({ name: 'A', revision: 11 })).toEqual(['A 11']);
     expect(await readState('A')).toMatchObject({ revision: 11, time: at(10), unusable });
     expect(await findNewestWrite('A')).toEqual({ revision, time: at(second), unusable });
   });
@@ -152,10 +161,9 @@ describe('stored changes that cannot be restored', () => {
   it('include corrupt rows, unless another follower has stored the same revisions', async () => {
     await prod.follow(10, [10]);
     prod.corruptSegment(await prod.follow(11, [20]), 'rows');
-    expect(await resolveNow()).toEqual([
-      'A 11',
-      warning('the part of the change log with revision 12 is corrupt'),
-    ]);
+    expect(await resolveNow()).toEqual(
+      refusal(11, 'the part of the change log with revision 12 is corrupt', 'A with revision 11'),
+    );
     await prod.follow(11, [21]);
     expect(await resolveNow()).toEqual(['A 12']);
   });
@@ -171,46 +179,105 @@ describe('a damaged latest snapshot', () => {
     expect(await resolveNow()).toEqual(['B itself']);
   });
 
-  it('is named in a warning if it has newer writes', async () => {
+  it('causes a refusal if it has newer writes', async () => {
     await prod.backUp('B', 11, 20);
     prod.loseChunk('B');
-    expect(await resolveNow()).toEqual([
-      'A itself',
-      'snapshot B has newer writes, but an object that it needs is missing or corrupt',
-    ]);
+    expect(await resolveNow()).toEqual(
+      refusal(10, 'snapshot B has revision 11, but an object that it needs is missing or corrupt', 'A'),
+    );
   });
 
-  it('with an unreadable record is replaced only for a point in time', async () => {
+  it('with an unreadable record causes a refusal, until the change log has passed it', async () => {
     await prod.backUp('B', 11, 20);
     await prod.backUp('C', 12, 30);
     prod.corruptRecord('C');
-    expect(await resolveNow()).toEqual([
-      'B itself',
-      'the record of the latest snapshot, C, cannot be read, so newer writes may be left out',
-    ]);
-    expect((await prod.resolve({}))[1]).toContain('snapshots/C');
+    expect(await resolveNow()).toEqual(refusal(11, 'the record of snapshot C cannot be read', 'B'));
+    await prod.follow(11, [25, 40]);
+    expect(await resolveNow()).toEqual(['B 13', 'the record of the latest snapshot, C, cannot be read']);
   });
 
-  it('is named in a warning behind a later import, unlike older and later unreadable records', async () => {
+  it('causes a refusal behind a later import too', async () => {
     await prod.backUp('B', 11, 20);
     await prod.backUp('C', 12, 30);
     await prod.backUp('I', 11, 40, IMPORTED);
     for (const name of ['A', 'C']) prod.corruptRecord(name);
-    expect(await resolveNow()).toEqual([
-      'B itself',
-      'the record of snapshot C cannot be read, so newer writes may be left out',
-    ]);
+    expect(await resolveNow()).toEqual(refusal(11, 'the record of snapshot C cannot be read', 'B'));
+  });
+});
+
+describe('a snapshot of a member that was cut off', () => {
+  it('does not hide a higher revision of its timeline, however often it is taken', async () => {
+    await prod.backUp('B', 30, 20, { compactRevision: 0, etcd: { linkedRevision: 10 } });
+    for (const [name, second] of [
+      ['C', 4000],
+      ['D', 8000],
+    ] as const) {
+      await prod.backUp(name, 10, second, { proof: 'unproven', etcd: { linkedRevision: 10 } });
+      expect(await resolveNow()).toEqual(['B itself', containing('etcd was last seen at revision 10')]);
+    }
+    expect(await prod.resolve({ name: 'D' })).toEqual(['D itself']);
+  });
+});
+
+describe('a snapshot whose members disagreed', () => {
+  const disagreement = (...answers: boolean[]) => ({
+    proof: 'mismatch' as const,
+    proofReason: 'the members differ',
+    hashKV: answers.map((equal, index) => ({
+      member: `m${index}`,
+      memberId: `${index}`,
+      revision: 12,
+      compactRevision: 0,
+      hash: Number(equal),
+      equal,
+      source: index === 0,
+    })),
+  });
+
+  it('is `latest` if a majority has confirmed it', async () => {
+    await prod.backUp('B', 12, 20, disagreement(true, true, false));
+    expect(await resolveNow()).toEqual(['B itself']);
+  });
+
+  it.each([[[true, false, false]], [[true, false]]])(
+    'must be named after the answers %j',
+    async (answers) => {
+      await prod.backUp('B', 12, 20, disagreement(...answers));
+      expect(await resolveNow()).toEqual(
+        refusal(10, 'snapshot B has revision 12, but the members differ', 'A'),
+      );
+      expect(await prod.resolve({ revision: 12 })).toEqual([
+        'moment.doubtful',
+        'only snapshot B has revision 12, and the members differ',
+        'To use that data anyway, name snapshot B with revision 12.',
+      ]);
+      expect(await prod.resolve({ name: 'B' })).toEqual(['B itself']);
+    },
+  );
+
+  it('is bypassed through the change log, for a revision and a time too', async () => {
+    await prod.follow(10, [5, 10]);
+    await prod.backUp('B', 12, 20, disagreement(true, false, false));
+    await prod.follow(12, [30, 40]);
+    expect([
+      await resolveNow(),
+      await prod.resolve({ revision: 12 }),
+      await prod.resolve({ second: 35 }),
+    ]).toEqual([['A 14'], ['A 12'], ['A 13']]);
+  });
+
+  it('is offered if it is the only one', async () => {
+    prod = await StoredCluster.create();
+    await prod.backUp('B', 12, 20, disagreement(true, false, false));
+    expect((await resolveNow())[2]).toBe('To use that data anyway, name snapshot B.');
   });
 });
 
 describe('an imported file that is the latest snapshot', () => {
-  it('is restored with a warning, unless it is named', async () => {
+  it('is not `latest` if its revision is lower, but can be named', async () => {
     await prod.backUp('I', 5, 20, IMPORTED);
     await prod.backUp('J', 6, 30, IMPORTED);
-    expect(await prod.resolve({})).toEqual([
-      'J itself',
-      'the latest snapshot, J, is an imported file. The last backup of the running cluster is A',
-    ]);
+    expect(await prod.resolve({})).toEqual(['A itself', containing('the imported file J has a later time')]);
     expect(await prod.resolve({ name: 'J' })).toEqual(['J itself']);
   });
 

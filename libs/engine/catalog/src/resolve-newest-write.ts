@@ -1,7 +1,10 @@
-/* Resolves `--time now`: the newest write that is stored and intact. Anything newer that is left out gives a warning. */
+/* Resolves `latest` and `--time now` to the newest stored write, and refuses them if a later write is known. */
+import { formatCountWithNoun } from '@etcd-kloset/errors';
 import {
+  countDeletedNewerBackups,
   getLastRevision,
   getObservationTimeMs,
+  parseIdTime,
   readTimelinesAndAllSegments,
   type SnapshotSummary,
   type StoredHistory,
@@ -9,11 +12,8 @@ import {
 } from '@etcd-kloset/kloset';
 import { requireUnambiguousLatest } from '@etcd-kloset/restore';
 import { holdsLastWriteOf } from './abandoned-etcd.ts';
-import {
-  findIntactTimelineEnd,
-  readHistorySinceLatestSnapshot,
-  type TimelineEnd,
-} from './change-log-state.ts';
+import { findIntactTimelineEnd, type TimelineEnd } from './change-log-state.ts';
+import { isContradicted } from './contradicted-snapshots.ts';
 import {
   findCurrentTimeline,
   findNewerImport,
@@ -23,11 +23,17 @@ import {
 } from './current-timeline.ts';
 import { describeAbandonedFollower } from './follower-liveness.ts';
 import { findKnownDamagedIds } from './known-damage.ts';
+import { refuseLatest } from './refuse-latest.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
 
+/**
+ * @param hasSkippedSnapshots whether the search for the latest snapshot may have passed over later ones
+ * @throws SnapshotOperationError `moment.doubtful`; KlosetStoreError `snapshot.ambiguous`
+ */
 export async function resolveNewestRestorePoint(
   namedSnapshot: NamedSnapshot,
+  hasSkippedSnapshots: boolean,
   signal: AbortSignal | undefined,
 ): Promise<Resolved> {
   const { cluster, summary, isLatest } = namedSnapshot;
@@ -41,16 +47,22 @@ export async function resolveNewestRestorePoint(
     const timeline = history.timelines.find(({ snapshots }) =>
       snapshots.some(({ id }) => id === summary.id),
     )!;
-    return toRestorePoint(
-      await findIntactTimelineEnd(
-        cluster,
-        [history, timeline, summary, timeline === findCurrentTimeline(history.timelines)],
-        signal,
-      ),
-      [],
+    const end = await findIntactTimelineEnd(
+      cluster,
+      [history, timeline, summary, timeline === findCurrentTimeline(history.timelines)],
+      signal,
     );
+    return toRestorePoint(end, end.unusable, []);
   }
-  let history = await readHistorySinceLatestSnapshot(cluster, summary, signal);
+  const listIntactSnapshots = async () => (await readSnapshotCatalog(cluster)).intactSnapshots;
+  let history = await readRecentHistory(
+    cluster,
+    isVerifiedOrImported(summary)
+      ? [summary]
+      : selectSinceHighestRevision(await listIntactSnapshots(), summary),
+    listIntactSnapshots,
+    signal,
+  );
   let timeline = findCurrentTimeline(history.timelines)!;
   const latestSnapshot = timeline.snapshots.at(-1)!;
   if (summary.source === 'cluster') await requireUnambiguousLatest(namedSnapshot);
@@ -58,40 +70,112 @@ export async function resolveNewestRestorePoint(
     await requireUnambiguousLatest({ cluster, summary: latestSnapshot });
   const importedSnapshot = findNewerImport(history.timelines, timeline);
   if (importedSnapshot !== undefined) {
-    const importRevisionAtTime = {
+    const end = {
+      base: importedSnapshot,
       revision: importedSnapshot.revision,
-      written: new Date(importedSnapshot.time),
-      next: undefined,
+      time: new Date(importedSnapshot.time),
     };
     const warning = `the newest stored write is in the imported file ${importedSnapshot.id}. The last backup of the running cluster is ${latestSnapshot.id}`;
-    return {
-      snapshot: importedSnapshot.id,
-      revision: undefined,
-      at: importRevisionAtTime,
-      warnings: [warning],
-    };
+    const omission = await describeUnusableSnapshots(
+      namedSnapshot,
+      end,
+      +end.time,
+      hasSkippedSnapshots,
+      signal,
+    );
+    return toRestorePoint(end, omission, [warning]);
   }
 
   let baseSnapshot = latestSnapshot;
   if (
+    isContradicted(latestSnapshot) ||
     (await findKnownDamagedIds(cluster, [{ ...timeline, snapshots: [latestSnapshot] }], signal)).has(
       latestSnapshot.id,
     )
   ) {
-    history = await readTimelinesAndAllSegments(
-      cluster,
-      (await readSnapshotCatalog(cluster)).intactSnapshots,
-      signal,
-    );
+    history = await readTimelinesAndAllSegments(cluster, await listIntactSnapshots(), signal);
     timeline = findCurrentTimeline(history.timelines)!;
     const damagedIds = await findKnownDamagedIds(cluster, [timeline], signal);
-    baseSnapshot = timeline.snapshots.findLast(({ id }) => !damagedIds.has(id)) ?? latestSnapshot;
+    baseSnapshot =
+      timeline.snapshots.findLast((each) => !damagedIds.has(each.id) && !isContradicted(each)) ??
+      latestSnapshot;
   }
-  const timelineEnd = await findIntactTimelineEnd(cluster, [history, timeline, baseSnapshot, true], signal);
-  return toRestorePoint(timelineEnd, [
+  const end = await findIntactTimelineEnd(cluster, [history, timeline, baseSnapshot, true], signal);
+  const lastSeenMs = getObservationTimeMs(findNewestSnapshotOrSegment(timeline));
+  const omission =
+    end.revision < getLastRevision(latestSnapshot)
+      ? describeUnusableSnapshot(latestSnapshot)
+      : (end.unusable ??
+        (await describeUnusableSnapshots(
+          namedSnapshot,
+          end,
+          lastSeenMs,
+          hasSkippedSnapshots || summary.source === 'file',
+          signal,
+        )));
+  return toRestorePoint(end, omission, [
     ...listTimelineWarnings(history, timeline, summary),
-    ...listNewestWriteWarnings(history, timeline, latestSnapshot, timelineEnd),
+    ...listNewestWriteWarnings(history, timeline, end),
   ]);
+}
+
+type ReachedWrite = Pick<TimelineEnd, 'base' | 'revision' | 'time'>;
+
+function isVerifiedOrImported({ proof, source }: SnapshotSummary): boolean {
+  return proof === 'proven' || source === 'file';
+}
+
+/** An unverified snapshot may be from a member that was cut off, so an earlier snapshot of its timeline may have more writes. */
+function selectSinceHighestRevision(
+  snapshots: readonly SnapshotSummary[],
+  latest: SnapshotSummary,
+): readonly SnapshotSummary[] {
+  const { clusterId, timeline } = latest.etcd;
+  const index = snapshots.findIndex(
+    ({ etcd, revision }) =>
+      etcd.clusterId === clusterId && etcd.timeline === timeline && revision > latest.revision,
+  );
+  return index === -1 ? [latest] : snapshots.slice(index);
+}
+
+function describeUnusableSnapshot(snapshot: SnapshotSummary): string {
+  const reason = isContradicted(snapshot)
+    ? (snapshot.proofReason ?? 'the members contradicted it')
+    : 'an object that it needs is missing or corrupt';
+  return `snapshot ${snapshot.id} has revision ${snapshot.revision}, but ${reason}`;
+}
+
+/**
+ * Looks for backups that the timelines do not show, and that may have later writes: deleted, unreadable and incomplete ones.
+ *
+ * @param lastSeenMs when etcd was last seen in the state that `end` restores
+ */
+async function describeUnusableSnapshots(
+  { cluster, summary }: NamedSnapshot,
+  end: ReachedWrite,
+  lastSeenMs: number,
+  hasSkippedSnapshots: boolean,
+  signal: AbortSignal | undefined,
+): Promise<string | undefined> {
+  const deletedCount = await countDeletedNewerBackups(cluster, summary.id, signal, true);
+  if (deletedCount > 0)
+    return `someone has deleted newer backups of this cluster (${formatCountWithNoun(deletedCount, 'object')}). The bucket still has their older versions, which \`etcd-kloset check --undelete\` restores`;
+  if (!hasSkippedSnapshots) return undefined;
+  const { validSnapshots, intactSnapshots, unreadable } = await readSnapshotCatalog(cluster);
+  const isLater = ({ id }: { readonly id: string }): boolean =>
+    +parseIdTime(id) > lastSeenMs && id > end.base.id;
+  const unreadableSnapshot = unreadable.findLast(isLater);
+  if (unreadableSnapshot !== undefined)
+    return `the record of snapshot ${unreadableSnapshot.id} cannot be read`;
+  const { clusterId, timeline } = end.base.etcd;
+  const incompleteSnapshot = validSnapshots.findLast(
+    (each) =>
+      !intactSnapshots.includes(each) &&
+      (each.etcd.clusterId === clusterId && each.etcd.timeline === timeline
+        ? each.revision > end.revision
+        : isLater(each)),
+  );
+  return incompleteSnapshot && describeUnusableSnapshot(incompleteSnapshot);
 }
 
 /** Returns the intact snapshots together with the named one, which may be forgotten or incomplete. */
@@ -120,13 +204,10 @@ function* listTimelineWarnings(
 function* listNewestWriteWarnings(
   { timelines }: StoredHistory,
   timeline: Timeline,
-  latest: SnapshotSummary,
   end: TimelineEnd,
 ): Generator<string> {
   const newestSnapshotOrSegment = findNewestSnapshotOrSegment(timeline);
-  if (end.revision < getLastRevision(latest))
-    yield `snapshot ${latest.id} has newer writes, but an object that it needs is missing or corrupt`;
-  else if (end.revision > getLastRevision(newestSnapshotOrSegment))
+  if (end.revision > getLastRevision(newestSnapshotOrSegment))
     yield `etcd was last seen at revision ${getLastRevision(newestSnapshotOrSegment)}. The later revisions up to ${end.revision} may have been undone since`;
   const importedSnapshot = timelines.findLast(isImportedFileTimeline)?.snapshots[0];
   if (
@@ -138,20 +219,18 @@ function* listNewestWriteWarnings(
     yield `the imported file ${importedSnapshot.id} has a later time, but nothing shows that it has newer writes. Name it to restore it`;
 }
 
+/** @param omission why later writes cannot be restored */
 function toRestorePoint(
-  { base, revision, time, unusable: unusableChangesReason }: TimelineEnd,
-  otherWarnings: readonly string[],
+  { base, revision, time }: ReachedWrite,
+  omission: string | undefined,
+  warnings: readonly string[],
 ): Resolved {
-  const unusableChangeWarnings =
-    unusableChangesReason === undefined
-      ? []
-      : [
-          `newer changes are stored, but cannot be restored from snapshot ${base.id}: ${unusableChangesReason}`,
-        ];
-  return {
-    snapshot: base.id,
-    revision: revision > getLastRevision(base) ? revision : undefined,
-    at: { revision, written: time, next: undefined },
-    warnings: [...unusableChangeWarnings, ...otherWarnings],
-  };
+  const point = { snapshot: base.id, revision: revision > getLastRevision(base) ? revision : undefined };
+  if (omission !== undefined)
+    throw refuseLatest(
+      `the writes after revision ${revision} cannot be restored: ${omission}`,
+      point,
+      `the older state of ${time.toISOString()}`,
+    );
+  return { ...point, at: { revision, written: time, next: undefined }, warnings };
 }

@@ -98,20 +98,15 @@ it('a data loss is dated by the last contact with etcd if a paused follower rece
 });
 
 describe('an imported file that is the only snapshot left', () => {
-  it.each([
-    ['the newest write', { time: 'now' }],
-    ['a revision', { revision: 120 }],
-  ] as const)(
-    'serves %s with a warning about newer segments that have lost their snapshot',
-    async (_name, point) => {
-      const { id } = await putSnapshot(1, { source: 'file', etcd: { members: [], alarms: [] } });
-      const header = { etcdCluster: 'cdf818194e3a8c32', timeline: 1, after: 200, to: 210, times: [] };
-      await putSegment(cluster, header, NO_ROWS, new Date(Date.now() - 2 * 3_600_000));
-      const { snapshot, warnings } = await resolve({ reference: 'latest', ...point });
-      expect(snapshot).toBe(id);
-      expect(warnings).toContainEqual(expect.stringContaining('a timeline that has no snapshot'));
-    },
-  );
+  it('is refused as `latest` if newer segments have lost their snapshot, but serves its revision', async () => {
+    const { id } = await putSnapshot(1, { source: 'file', etcd: { members: [], alarms: [] } });
+    const header = { etcdCluster: 'cdf818194e3a8c32', timeline: 1, after: 200, to: 210, times: [] };
+    await putSegment(cluster, header, NO_ROWS, new Date(Date.now() - 2 * 3_600_000));
+    await expect(resolve({ reference: 'latest' })).rejects.toThrow('a timeline that has no snapshot');
+    const { snapshot, warnings } = await resolve({ reference: 'latest', revision: 120 });
+    expect(snapshot).toBe(id);
+    expect(warnings).toContainEqual(expect.stringContaining('a timeline that has no snapshot'));
+  });
 });
 
 describe('a snapshot with a corrupt record', () => {

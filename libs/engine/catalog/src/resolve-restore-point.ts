@@ -3,6 +3,8 @@
  *
  * Invariants:
  * - The revision and the base snapshot always come from the same timeline.
+ * - `latest` alone is the newest stored write. It is refused if later writes are known, but cannot be restored.
+ * - `latest` never uses a snapshot that etcd's members have contradicted.
  * - `latest` never means a snapshot that was taken after etcd lost its data, or that may be from another cluster. Such a snapshot must be
  *   named. Restore points from before it keep working.
  * - Everything that the user must know is returned with the result, or thrown as a refusal.
@@ -27,6 +29,7 @@ import {
   findAmbiguousLatestWarning,
   requireUnambiguousLatest,
 } from '@etcd-kloset/restore';
+import { isContradicted, replaceContradictedBase } from './contradicted-snapshots.ts';
 import { resolveNewestRestorePoint } from './resolve-newest-write.ts';
 import { resolveRestorePointAtRevision } from './resolve-revision.ts';
 import { resolveRestorePointAtTime } from './resolve-time.ts';
@@ -38,7 +41,7 @@ import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 export type TargetTime = Date | 'now';
 
 export interface RestorePointRequest {
-  /** `latest`, a snapshot id, or a prefix of one. With `latest`, an older snapshot may become the base. */
+  /** `latest`, a snapshot id, or a prefix of one. Alone, `latest` is the newest stored write, and an id is that snapshot. */
   readonly reference: string;
   readonly cluster: string | undefined;
   /** At most one of `revision` and `time` is set. */
@@ -52,7 +55,7 @@ export interface RestorePoint {
   readonly snapshot: string;
   /** Undefined for the snapshot's own revision. */
   readonly revision: number | undefined;
-  /** Set if a time was requested. */
+  /** Set if a time or the newest stored write was requested. */
   readonly at: RevisionAtTime | undefined;
   readonly warnings: readonly string[];
 }
@@ -109,7 +112,8 @@ async function offerRetiredKeys(
         'this restore point needs data that reached the store after its key was retired',
         {
           advice:
-            'That happens in a late copy of a store, but a thief of the old key could also have forged the data. To use it, add --allow-retired-keys.',
+            'That happens in a late copy of a store, but a thief of the old key could also have forged the data. To use it, add --allow-retired-keys.' +
+            (error.code === 'moment.doubtful' ? ` ${error.advice!}` : ''),
           context: error.context,
         },
       )
@@ -119,9 +123,14 @@ async function offerRetiredKeys(
 /** @throws SnapshotOperationError `moment.*`; KlosetStoreError `snapshot.*`; StorageError; the signal's reason */
 export async function resolveRestorePoint(
   opened: Opened,
-  request: RestorePointRequest,
+  givenRequest: RestorePointRequest,
   signal?: AbortSignal,
 ): Promise<RestorePoint> {
+  const { reference, revision, time } = givenRequest;
+  const request: RestorePointRequest =
+    reference === 'latest' && (time ?? revision) === undefined
+      ? { ...givenRequest, time: 'now' }
+      : givenRequest;
   const { store } = withReadMemo(opened);
   const resolvePoint = () => resolveUnconfirmedRestorePoint({ store, ring: opened.ring }, request, signal);
   const point = await chooseAndConfirmRestorePoint(store, request.time, resolvePoint, signal).catch(
@@ -150,27 +159,29 @@ async function resolveUnconfirmedRestorePoint(
     content: recordContent,
   } = await findNamedSnapshot(opened.store, opened.ring, reference, request.cluster);
   const isLatest = reference === 'latest';
-  const isPointInTime = (time ?? revision) !== undefined;
   const { summary, warnings: fallbackWarnings } =
     recordContent === undefined
-      ? await readSummaryOrFallBackToOlder(cluster, id, isLatest && isPointInTime)
+      ? await readSummaryOrFallBackToOlder(cluster, id, isLatest)
       : { ...recordContent, warnings: [] };
   const namedSnapshot = { cluster, summary, isLatest };
-  if (isLatest && !isPointInTime) await requireUnambiguousLatest(namedSnapshot);
+  const hasSkippedSnapshots = lookupWarning !== undefined || summary.id !== id;
   const resolvedPoint: Resolved =
     time === 'now'
-      ? await resolveNewestRestorePoint(namedSnapshot, signal)
+      ? await resolveNewestRestorePoint(namedSnapshot, hasSkippedSnapshots, signal)
       : time !== undefined
         ? await resolveRestorePointAtTime(namedSnapshot, time, signal)
         : revision !== undefined && isLatest
           ? await resolveRestorePointAtRevision(namedSnapshot, revision, signal)
           : { snapshot: id, revision, at: undefined, warnings: [] };
-  const snapshotWarnings =
-    isLatest && isPointInTime
-      ? await listHistoryWarnings(namedSnapshot)
-      : await listSnapshotWarnings(namedSnapshot);
+  const base =
+    resolvedPoint.snapshot === summary.id ? summary : await readSummary(cluster, resolvedPoint.snapshot);
+  const snapshotWarnings = isLatest
+    ? await listHistoryWarnings(namedSnapshot)
+    : await listSnapshotWarnings(namedSnapshot);
   return {
-    ...resolvedPoint,
+    ...(isLatest && isContradicted(base)
+      ? await replaceContradictedBase(cluster, resolvedPoint, base, signal)
+      : resolvedPoint),
     cluster,
     warnings: [
       ...new Set([
@@ -198,7 +209,7 @@ async function readSummaryOrFallBackToOlder(
     return { summary: summary ?? (await readSummary(cluster, id)), warnings: [] };
   return {
     summary: olderSnapshot,
-    warnings: [`the record of the latest snapshot, ${id}, cannot be read, so newer writes may be left out`],
+    warnings: [`the record of the latest snapshot, ${id}, cannot be read`],
   };
 }
 
@@ -216,7 +227,7 @@ async function listHistoryWarnings({ cluster, summary }: NamedSnapshot): Promise
   );
   const unreadableRecordWarnings = unreadable
     .filter(({ id }) => (unambiguousBackup?.id ?? '') < id && id < summary.id)
-    .map(({ id }) => `the record of snapshot ${id} cannot be read, so newer writes may be left out`);
+    .map(({ id }) => `the record of snapshot ${id} cannot be read`);
   const lastBackup = liveClusterBackups.at(-1);
   if (lastBackup === undefined || (await findDataLoss(cluster, lastBackup)) !== undefined)
     return unreadableRecordWarnings;
@@ -243,17 +254,7 @@ function listSharedClusterNameWarnings(summary: SnapshotSummary): string[] {
  *
  * @throws StorageError
  */
-export async function listSnapshotWarnings({ cluster, summary, isLatest }: NamedSnapshot): Promise<string[]> {
-  const ambiguousLatestWarning = await findAmbiguousLatestWarning({ cluster, summary });
-  if (ambiguousLatestWarning !== undefined) return [ambiguousLatestWarning];
-  if (!isLatest) return [];
-  if (summary.source !== 'file') return listSharedClusterNameWarnings(summary);
-  const lastNonImportedSnapshot = (await readSnapshotCatalog(cluster)).intactSnapshots.findLast(
-    ({ source }) => source === 'cluster',
-  );
-  return lastNonImportedSnapshot === undefined
-    ? []
-    : [
-        `the latest snapshot, ${summary.id}, is an imported file. The last backup of the running cluster is ${lastNonImportedSnapshot.id}`,
-      ];
+export async function listSnapshotWarnings(snapshot: Omit<NamedSnapshot, 'isLatest'>): Promise<string[]> {
+  const ambiguousLatestWarning = await findAmbiguousLatestWarning(snapshot);
+  return ambiguousLatestWarning === undefined ? [] : [ambiguousLatestWarning];
 }

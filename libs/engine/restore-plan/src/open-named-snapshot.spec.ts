@@ -83,20 +83,6 @@ describe('the latest snapshot, for a restore', () => {
     expect(await open()).toEqual({ id, warnings: '' });
   });
 
-  it('comes with a warning that names the newest verified snapshot if it is unverified', async () => {
-    const proven = await record(1, {});
-    await record(2, { proof: 'unproven' });
-    const id = await record(31, { proof: 'unproven', proofReason: '1 of 3 voters confirmed it' });
-    const outage = await open();
-    expect(outage.id).toBe(id);
-    expect(outage.warnings).toMatch(
-      new RegExp(`1 of 3 voters.*${proven}.*30 revisions earlier.*Use ${id} after an outage.*${proven}`),
-    );
-    await record(32, { proof: 'mismatch' });
-    expect((await open()).warnings).toContain(`Use ${proven}, unless`);
-    expect((await open('look')).warnings).toBe('');
-  });
-
   it('is refused if the name may refer to two clusters, except by `show`', async () => {
     const before = await record(1, {});
     const id = await record(2, { lastUnambiguousId: before });
@@ -142,5 +128,5 @@ it.each([
   await putIncompleteMarker(cluster, request.reference, loss, [], new Date());
   const point = await resolveRestorePoint(cluster, request);
   const readCatalog = (): Promise<never> => Promise.reject(new Error('a snapshot needs no catalog'));
-  expect(await previewRestorePoint(point, request, readCatalog)).toMatchObject({ verified });
+  expect(await previewRestorePoint(point, readCatalog)).toMatchObject({ verified });
 });

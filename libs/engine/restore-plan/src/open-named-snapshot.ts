@@ -1,8 +1,6 @@
 import { findNamedSnapshot } from '@etcd-kloset/catalog';
-import { formatCount, formatTime } from '@etcd-kloset/errors';
 import {
   type Cluster,
-  findNewestSnapshot,
   isBackdatedId,
   type KeyRing,
   KlosetStoreError,
@@ -17,7 +15,7 @@ import { openSnapshot, requireUnambiguousLatest } from '@etcd-kloset/restore';
  * Why a snapshot is opened, which decides the checks that apply.
  * - `restore`: all checks.
  * - `restore what is left`: also accepts an incomplete snapshot.
- * - `look`: also gives no warning about an unverified snapshot.
+ * - `look`: the same, for a command that only reads.
  * - `show`: also accepts an ambiguous `latest`, because the output shows the ambiguity.
  */
 export type SnapshotUse = 'restore' | 'look' | 'show' | 'restore what is left';
@@ -27,8 +25,7 @@ export type SnapshotUse = 'restore' | 'look' | 'show' | 'restore what is left';
  * snapshot before it.
  *
  * @param reference `latest`, an id or an id prefix
- * @param warn called if it is uncertain which snapshot is the latest, or if an older one may be the better
- * choice
+ * @param warn called if it is uncertain which snapshot is the latest
  * @throws KlosetStoreError
  */
 export async function openNamedSnapshot(
@@ -61,36 +58,7 @@ export async function openNamedSnapshot(
     });
   }
   if (reference === 'latest' && purpose !== 'show') await requireUnambiguousLatest(snapshot);
-  if (reference === 'latest' && purpose.startsWith('restore'))
-    await warnIfUnverifiedButOlderVerified(snapshot, warn);
   return snapshot;
-}
-
-/**
- * Warns if the latest snapshot is unverified and an older one is verified, as happens after a loss of quorum.
- * The warning names both and says when to use which, because the user must choose during an incident.
- */
-export async function warnIfUnverifiedButOlderVerified(
-  { cluster, summary }: Pick<OpenedSnapshot, 'cluster' | 'summary'>,
-  warn: (sentence: string) => void,
-): Promise<void> {
-  const { id, proof, revision, proofReason } = summary;
-  if (proof === 'proven' || summary.source === 'file') return;
-  const verifiedSnapshot = await findNewestSnapshot(cluster, (each) => each.proof === 'proven', {
-    before: id,
-  });
-  if (verifiedSnapshot === undefined) return;
-  const revisionsAhead = revision - verifiedSnapshot.revision;
-  const sourceMemberName = summary.etcd.member ?? 'one member';
-  const advice =
-    proof === 'mismatch'
-      ? `Use ${verifiedSnapshot.id}, unless you know that ${sourceMemberName} has the correct data`
-      : `Use ${id} after an outage: it has all the data that ${sourceMemberName} had. Use ${verifiedSnapshot.id} if the data of ${sourceMemberName} may be corrupt`;
-  warn(
-    `the latest snapshot, ${id}, is unverified${proofReason === undefined ? '' : ` (${proofReason})`}. ` +
-      `The newest verified snapshot is ${verifiedSnapshot.id} from ${formatTime(verifiedSnapshot.time)}` +
-      `${revisionsAhead > 0 ? `, ${formatCount(revisionsAhead)} revisions earlier` : ''}. ${advice}`,
-  );
 }
 
 async function findNewestReadableOlderSnapshot(

@@ -2,6 +2,7 @@
  * Decides everything about the data of a restore, before anything is written. Callers add only what concerns their destination, such as
  * hosts, folders and volumes.
  */
+import { refuseLatest } from '@etcd-kloset/catalog';
 import { narrowToPrefix } from '@etcd-kloset/inspect';
 import { isObjectError, KlosetStoreError } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot, type Verification } from '@etcd-kloset/snapshot-io';
@@ -88,6 +89,8 @@ export async function planRestore(
   } = await verifyAndPrepareRowsAndLeases(snapshotToRestore, signal);
   // `listRestoreWarnings` covers the verification of a snapshot that is restored without the change log.
   const isChangeLogReplayed = snapshotToRestore.verify !== undefined;
+  if (point.isLatest && isChangeLogReplayed && verification.status === 'mismatch')
+    throw refuseMismatch(point.base.summary.id, summary.revision, verification);
   if (isDownload && isChangeLogReplayed) requireNoHashMismatch(verification, summary.revision);
   const leasePlan = await planLeases(snapshot, point.time, choices, signal);
   const guessedLeases = leasePlan.leaseAgeSeconds === undefined ? recreatedLeases : [];
@@ -131,6 +134,14 @@ export async function planRestore(
       ...listEncryptionKeyNotes(summary),
     ],
   };
+}
+
+function refuseMismatch(snapshot: string, revision: number, { reason, verifiedUpTo }: Verification): Error {
+  return refuseLatest(
+    `revision ${revision} may have wrong data: ${reason ?? 'a hash differs'}`,
+    { snapshot, revision: verifiedUpTo ?? revision },
+    verifiedUpTo === undefined ? 'that data anyway' : 'the last verified state',
+  );
 }
 
 /** Reports a lost object as `snapshot.incomplete`, because an API client would retry the request after an unexpected error. */

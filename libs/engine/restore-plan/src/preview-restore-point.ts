@@ -7,8 +7,6 @@ import {
 import { readIncompleteMarker, readSummary } from '@etcd-kloset/kloset';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { determineVerificationStatus } from '@etcd-kloset/restore';
-import { warnIfUnverifiedButOlderVerified } from './open-named-snapshot.ts';
-import { type RestoreRequest } from './select-restore-point.ts';
 
 export interface RestorePointPreview {
   readonly revision: number;
@@ -27,15 +25,11 @@ export interface RestorePointPreview {
  */
 export async function previewRestorePoint(
   point: RestorePoint,
-  request: Pick<RestoreRequest, 'reference' | 'revision' | 'time'>,
   readCatalog: () => Promise<RestorePointCatalog>,
 ): Promise<RestorePointPreview> {
-  const { cluster, snapshot } = point;
+  const { cluster, snapshot, warnings } = point;
   const summary = await readSummary(cluster, snapshot);
   const { revision = summary.revision } = point;
-  const warnings = [...point.warnings];
-  if (request.reference === 'latest' && (request.time ?? request.revision) === undefined)
-    await warnIfUnverifiedButOlderVerified({ cluster, summary }, (warning) => warnings.push(warning));
   const loss = await readIncompleteMarker(cluster, snapshot);
   const isBaseVerified = (await determineVerificationStatus({ summary, loss })).status === 'verified';
   if (revision === summary.revision)

@@ -24,7 +24,6 @@ import { type EarlierSources, type OpenedSnapshot } from '@etcd-kloset/snapshot-
 import { deriveSnapshotAtRevision } from '@etcd-kloset/restore';
 import {
   describeDeletedBackups,
-  describeNewerWrites,
   describeOmittedWrites,
   describeRevisionAtTime,
 } from './describe-restore-point.ts';
@@ -33,7 +32,7 @@ import { findSnapshotDamage, type SnapshotDamage } from './snapshot-damage.ts';
 import { describeAttachmentSource, findEarlierSources } from './state-before-point.ts';
 
 export interface RestoreRequest {
-  /** `latest`, a snapshot id, or a prefix of one. */
+  /** `latest`, a snapshot id, or a prefix of one. Alone, `latest` is the newest stored write. */
   readonly reference: string;
   readonly cluster: string | undefined;
   /** At most one of `revision` and `time` is set. */
@@ -43,8 +42,6 @@ export interface RestoreRequest {
   readonly allowIncomplete?: boolean | undefined;
   /** Set if newer writes cannot change the choice, as when a recovery is resumed. */
   readonly ignoresNewerWrites?: boolean | undefined;
-  /** Whether advice names options of the command line. Default: true. */
-  readonly isCommandLine?: boolean | undefined;
 }
 
 /** A restore point that has been resolved, but whose data has not been read. */
@@ -53,6 +50,8 @@ export interface SelectedPoint {
   readonly base: OpenedSnapshot;
   /** Set if the base snapshot was taken after the revision. */
   readonly earlier: EarlierSources | undefined;
+  /** False if the request has named a snapshot, and has thereby accepted any doubt about its data. */
+  readonly isLatest: boolean;
   readonly requestedTime: TargetTime | undefined;
   /** Undefined for the base snapshot's own revision, unless that was requested by number. */
   readonly revision: number | undefined;
@@ -87,9 +86,7 @@ export async function selectRestorePoint(
   const isLatest = reference === 'latest';
   const isPointInTime = (time ?? request.revision) !== undefined;
   const resolvedPoint =
-    time !== undefined || (isLatest && isPointInTime)
-      ? await resolveRestorePoint(openedStore, request, signal)
-      : undefined;
+    time !== undefined || isLatest ? await resolveRestorePoint(openedStore, request, signal) : undefined;
   const warnings = [...(resolvedPoint?.warnings ?? [])];
   const baseSnapshot = await openNamedSnapshot(
     openedStore.store,
@@ -99,9 +96,8 @@ export async function selectRestorePoint(
     (warning) => warnings.push(warning),
     request.allowIncomplete === true ? 'restore what is left' : 'restore',
   );
-  if (resolvedPoint === undefined)
-    warnings.push(...(await listSnapshotWarnings({ ...baseSnapshot, isLatest })));
-  const wantsNewestState = time === 'now' || !isPointInTime;
+  if (resolvedPoint === undefined) warnings.push(...(await listSnapshotWarnings(baseSnapshot)));
+  const isNewestWrite = isLatest && (time === 'now' || !isPointInTime);
   const listing = await listClusterObjects(baseSnapshot.cluster, signal);
   // Retention keeps a base snapshot for each day, so a replay ends before this part of the change log.
   const laterPeriod = {
@@ -109,15 +105,16 @@ export async function selectRestorePoint(
       Math.max(Date.parse(baseSnapshot.summary.time), time instanceof Date ? +time : 0) + 26 * 3_600_000,
     untilMs: Math.min(Date.now(), +(listing.arrivals.get(listing.snapshots.at(-1) ?? '') ?? 0)) - 3_600_000,
   };
-  const deletedNewerObjectCount = isLatest
-    ? await countDeletedNewerBackups(
-        baseSnapshot.cluster,
-        baseSnapshot.summary.id,
-        signal,
-        wantsNewestState,
-        wantsNewestState ? undefined : laterPeriod,
-      )
-    : 0;
+  const deletedNewerObjectCount =
+    isLatest && !isNewestWrite
+      ? await countDeletedNewerBackups(
+          baseSnapshot.cluster,
+          baseSnapshot.summary.id,
+          signal,
+          false,
+          laterPeriod,
+        )
+      : 0;
   if (deletedNewerObjectCount > 0) warnings.push(describeDeletedBackups(deletedNewerObjectCount));
   const { revision } = resolvedPoint ?? request;
   if (resolvedPoint === undefined && revision !== undefined) {
@@ -134,23 +131,19 @@ export async function selectRestorePoint(
       ? []
       : [describeRevisionAtTime(time, resolvedPoint.at, isLatest)];
 
-  let newestOmittedWrite: NewestWrite | undefined;
-  if (request.ignoresNewerWrites !== true && !(isLatest && time === 'now')) {
-    newestOmittedWrite = isPointInTime ? undefined : await findNewestWriteAfterSnapshot(baseSnapshot, signal);
-    if (newestOmittedWrite !== undefined)
-      warnings.push(describeNewerWrites(newestOmittedWrite, request.isCommandLine));
-    if (isPointInTime || !isLatest) {
-      // Damage in a later snapshot must not keep an earlier one from being restored.
-      const newestWrite = await ignoreObjectError(findNewestWrite(baseSnapshot, listing, signal), signal);
-      if (
-        newestWrite &&
-        newestWrite.revision > (newestOmittedWrite?.revision ?? revision ?? baseSnapshot.summary.revision)
-      ) {
-        newestOmittedWrite = newestWrite;
-        (time === 'now' ? warnings : notes).push(describeOmittedWrites(newestWrite));
-      }
-    }
-  }
+  // Damage in a later snapshot must not keep an earlier one from being restored.
+  const newestWrite =
+    request.ignoresNewerWrites === true || isNewestWrite
+      ? undefined
+      : await ignoreObjectError(findNewestWrite(baseSnapshot, listing, signal), signal);
+  const newestOmittedWrite =
+    newestWrite && newestWrite.revision > (revision ?? baseSnapshot.summary.revision)
+      ? newestWrite
+      : isPointInTime || isLatest || request.ignoresNewerWrites === true
+        ? undefined
+        : await findNewestWriteAfterSnapshot(baseSnapshot, signal);
+  if (newestOmittedWrite !== undefined)
+    (time === 'now' ? warnings : notes).push(describeOmittedWrites(newestOmittedWrite));
 
   const earlier = await findEarlierSources(baseSnapshot, revision);
   const attachmentNotices = describeAttachmentSource(baseSnapshot, earlier, time);
@@ -158,6 +151,7 @@ export async function selectRestorePoint(
   return {
     base: baseSnapshot,
     earlier,
+    isLatest,
     requestedTime: time,
     revision,
     time: resolvedPoint?.at?.written ?? (await findWriteTime(baseSnapshot, revision, signal)),

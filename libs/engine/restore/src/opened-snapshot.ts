@@ -1,3 +1,4 @@
+import { offerPoint } from '@etcd-kloset/errors';
 import {
   createEmptyLiveRowTrackers,
   ignoreObjectError,
@@ -67,18 +68,24 @@ export async function requireUnambiguousLatest({
       `the latest snapshot of ${summary.cluster}, ${describeSnapshotOrigin(summary)}, was compared only with a snapshot that the owner has rejected since`,
       {
         advice: `If it is from your cluster, name ${id} instead of latest. Otherwise choose an earlier one from \`etcd-kloset snapshots\`. After the next backup of your cluster, latest works again.`,
-        context: { snapshot: id },
+        context: { snapshot: id, ...offerPoint({ snapshot: id, time: 'now' }) },
       },
     );
   }
   const etcdDataLossFinding = await findDataLoss(cluster, summary);
   if (etcdDataLossFinding !== undefined) {
+    const { lastWrite } = etcdDataLossFinding;
     throw new KlosetStoreError(
       'snapshot.ambiguous',
       `${etcdDataLossFinding.message}. Snapshot ${id} was taken after the loss`,
       {
-        advice: etcdDataLossFinding.advice,
-        context: { snapshot: id, insteadOf: lastUnambiguousId, reason: 'data-loss' },
+        advice: `If ${summary.cluster} was rebuilt on purpose, run \`etcd-kloset confirm\`, and take a backup. To use the last write before the loss, name snapshot ${lastWrite.snapshot} with the time "now".`,
+        context: {
+          snapshot: id,
+          insteadOf: lastUnambiguousId,
+          reason: 'data-loss',
+          ...offerPoint({ snapshot: lastWrite.snapshot, time: 'now' }),
+        },
       },
     );
   }
@@ -95,7 +102,11 @@ export async function requireUnambiguousLatest({
       `the latest snapshot of ${summary.cluster}, ${id}, is an imported file without any keys. The last snapshot before it is ${otherSnapshotDescription}`,
       {
         advice: `Name the snapshot that you mean: ${lastUnambiguousId} or ${id}.`,
-        context: { snapshot: id, insteadOf: lastUnambiguousId },
+        context: {
+          snapshot: id,
+          insteadOf: lastUnambiguousId,
+          ...offerPoint({ snapshot: lastUnambiguousId, time: 'now' }),
+        },
       },
     );
   }
@@ -115,7 +126,11 @@ export async function requireUnambiguousLatest({
     advice:
       `Name the snapshot that you mean: ${suggestedSnapshotIds.join(' or ')}. If ${summary.cluster} was rebuilt, run \`etcd-kloset confirm\`, and take a backup; ` +
       'if another cluster was backed up by mistake, give that one a name of its own.',
-    context: { snapshot: id, insteadOf: lastUnambiguousId },
+    context: {
+      snapshot: id,
+      insteadOf: lastUnambiguousId,
+      ...offerPoint({ snapshot: suggestedSnapshotIds[0]!, time: 'now' }),
+    },
   });
 }
 

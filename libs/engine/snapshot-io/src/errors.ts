@@ -111,6 +111,8 @@ export type SnapshotOperationErrorCode =
   | 'moment.none'
   /** The revision exists in several timelines, or only in an earlier one. */
   | 'moment.ambiguous'
+  /** `latest` would leave out known writes, or etcd's members contradicted its data. The error offers a restore point to name instead. */
+  | 'moment.doubtful'
   /** A chunk to retrieve from cold storage is missing, or has the wrong size. */
   | 'thaw.absent'
   /** The storage class of the chunks does not support this retrieval tier. */

@@ -1,0 +1,35 @@
+import { findOfferedPoint, formatShellCommand } from '@etcd-kloset/errors';
+import { type CommandDefinition } from '../commands/command.ts';
+import { copyCommandLineOptionsExcept } from '../options/typed-options.ts';
+import { PROGRAM } from '../version.ts';
+
+/**
+ * Repeats a refused command line with the restore point that the refusal offers.
+ *
+ * @returns undefined if the error offers none, or the command takes no restore point
+ */
+export function formatOfferedCommand(
+  error: unknown,
+  { name, options, arguments: [firstArgument] }: CommandDefinition,
+  positional: readonly string[],
+  words: readonly string[],
+): string | undefined {
+  const point = findOfferedPoint(error);
+  if (point === undefined) return undefined;
+  const { snapshot, revision, time } = point;
+  const format = (args: readonly string[], flags: readonly string[]): string => {
+    const allFlags = [...flags, ...copyCommandLineOptionsExcept(options, words, ['revision', 'time'])];
+    const hasDash = args.some((each) => each.startsWith('-'));
+    return `  ${formatShellCommand([PROGRAM, name, ...(hasDash ? [...allFlags, '--', ...args] : [...args, ...allFlags])])}`;
+  };
+  if (name === 'diff') {
+    const side = positional.slice(0, 2).findIndex((each) => /^latest(@\d+)?$/.test(each));
+    const named = revision === undefined ? snapshot : `${snapshot}@${revision}`;
+    return side === -1 ? undefined : format(positional.with(side, named), []);
+  }
+  if (firstArgument?.name.includes('SNAPSHOT') !== true || !('revision' in options)) return undefined;
+  return format(
+    [snapshot, ...positional.slice(1)],
+    revision !== undefined ? ['--revision', String(revision)] : time === undefined ? [] : ['--time', time],
+  );
+}
