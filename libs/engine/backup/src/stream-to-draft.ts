@@ -30,6 +30,7 @@ import { type MadeDraft } from './4-store/snapshot-draft.ts';
 import { convertBlocksToRows } from './4-store/blocks-as-rows.ts';
 import { examineLiveKeys } from './4-store/examine-live-keys.ts';
 import { storeDecodedRows } from './4-store/store-decoded-rows.ts';
+import { readBackParentIfDue } from './4-store/read-back-parent.ts';
 import { storeRows } from './4-store/store-rows.ts';
 import { storeBuckets } from './4-store/store-buckets-and-attachments.ts';
 import { buildSnapshotDraft, createWarnCallback } from './5-commit/draft-record.ts';
@@ -219,5 +220,6 @@ async function chooseParent(
     isAlreadyCompared === true
       ? latestParent
       : await chooseParentFromSameCluster(cluster, latestParent, snapshotMetadata.etcd.clusterId, warn);
-  return { ...selectReusableParentChunks(sameClusterParent, encoding, warn), read: sameClusterParent };
+  const parent = await readBackParentIfDue(sameClusterParent, options);
+  return { ...selectReusableParentChunks(parent, encoding, warn), read: parent };
 }

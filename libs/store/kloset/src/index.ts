@@ -316,7 +316,8 @@ export {
   requireIntactMarker,
 } from './markers/markers.ts';
 export { allHaveOlderVersions, isSnapshotDamaged, listMissingObjects } from './snapshots/missing-objects.ts';
-export { readDamagedDigests, putDamageNote } from './damage/damage-notes.ts';
+export { MAX_NOTED_OBJECTS, readDamagedDigests, putDamageNote } from './damage/damage-notes.ts';
+export { readBack } from './damage/read-back.ts';
 export {
   type StoredKeyFile,
   openCredentialFile,

@@ -51,7 +51,7 @@ export {
   withRetry,
   withSignal,
 } from './storage-wrappers.ts';
-export { findFrozenClass, isFrozenClass, getMinimumStorageDays } from './storage-class.ts';
+export { findFrozenClass, isColdClass, isFrozenClass, getMinimumStorageDays } from './storage-class.ts';
 export {
   chownFile,
   chownRootFilesToFolderOwner,

@@ -37,6 +37,11 @@ export function getMinimumStorageDays(storageClass: string | undefined): number 
  */
 export const INTELLIGENT_TIERING = 'INTELLIGENT_TIERING';
 
+/** Whether reading an object in this class costs a retrieval fee, or moves it to a more expensive tier. */
+export function isColdClass(storageClass: string | undefined): boolean {
+  return getMinimumStorageDays(storageClass) > 0 || storageClass === INTELLIGENT_TIERING;
+}
+
 const FROZEN_CLASSES: readonly (string | undefined)[] = [
   ...['GLACIER', 'DEEP_ARCHIVE'],
   // The archive tiers of `INTELLIGENT_TIERING`. They appear in lifecycle rules, but not as an object's class.

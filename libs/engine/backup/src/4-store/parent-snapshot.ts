@@ -52,6 +52,8 @@ export interface ReadParent {
   readonly intactTables: ReadonlyMap<string, number>;
   /** The digests of objects that a check found corrupt. */
   readonly corruptDigests: ReadonlySet<string>;
+  /** Set by `readBackParentIfDue`, unless nothing is reused. */
+  readonly readBackAt?: string | undefined;
 }
 
 /**

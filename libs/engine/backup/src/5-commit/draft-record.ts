@@ -119,6 +119,7 @@ export async function buildSnapshotDraft(
       ...buildSummary(id, options, parent, stored, scannedContent, storedAttachments, kubernetesVersion),
       etcd: etcdInfoWithTimeline,
       keys,
+      readBackAt: parent.read.readBackAt ?? startedAt.toISOString(),
       lastRowCrc: lastRevisionChecksums?.firstRow,
       laterRowsCrc: lastRevisionChecksums?.laterRows,
       clockOffsetMs: clockOffsetMs === 0 ? undefined : clockOffsetMs,

@@ -5,6 +5,7 @@ import { rebuildLeaseAndMetaBuckets, summarizeBuckets } from '../4-store/rebuild
 import { type ChunkSink } from '../4-store/chunk-sink.ts';
 import { examineKeySample } from '../4-store/key-sample.ts';
 import { selectReusableParentChunks, type ReadParent } from '../4-store/parent-snapshot.ts';
+import { readBackParentIfDue } from '../4-store/read-back-parent.ts';
 import { type MadeDraft } from '../4-store/snapshot-draft.ts';
 import { storeIncrementalRows } from '../4-store/store-decoded-rows.ts';
 import { storeBuckets } from '../4-store/store-buckets-and-attachments.ts';
@@ -22,7 +23,8 @@ export async function storeChangesAndDraftRecord(
   options: DraftChangesOptions,
   changes: ReadChanges,
 ): Promise<MadeDraft> {
-  const { cluster, read: loadedParent } = options;
+  const { cluster } = options;
+  const loadedParent = await readBackParentIfDue(options.read, options);
   const { parent, rows, spooledRows, revision, compactRevision, verdict } = changes;
   const { basis: parentMetaRowsAndBucketCrcs, map: parentSnapshotMap, summary: parentSummary } = parent;
   const reusableParent = {

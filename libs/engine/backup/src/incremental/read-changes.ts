@@ -36,8 +36,10 @@ import {
 import {
   type BasisSnapshot,
   requireIncrementalParent,
+  requireIntactParent,
   requireUnchangedClusterState,
 } from './require-usable-parent.ts';
+import { readBackParentIfDue } from '../4-store/read-back-parent.ts';
 import { listsKeysWithLeases, readSampledLeases } from './sampled-leases.ts';
 import { SpooledRows } from './spooled-rows.ts';
 
@@ -45,6 +47,7 @@ interface ReadChangesOptions extends Observer {
   readonly client: EtcdClient;
   readonly cluster: Cluster;
   readonly parent: ReadParent;
+  readonly startedAt: Date;
   /** The maximum age of the last full snapshot. */
   readonly fullEveryMs: number;
   readonly beforeReading?: ((databaseBytes: number) => Promise<void>) | undefined;
@@ -100,10 +103,14 @@ export async function readVerifiedChangesSinceParent(
       const spoolFolder = options.spoolFolder ?? chooseSpoolFolder(MIN_SIZE_LIMIT);
       const { ring, id } = options.cluster;
       const spooledRows = new SpooledRows(ring.rowHashKey(id, ring.epoch), spoolFolder);
+      let changes: ReadChanges | undefined;
       try {
-        return await attemptReadChanges(options, usableParent, spooledRows, getSubRevision);
+        changes = await attemptReadChanges(options, usableParent, spooledRows, getSubRevision);
+        requireIntactParent(await readBackParentIfDue(parent, options));
+        return changes;
       } catch (error) {
-        spooledRows.close();
+        if (changes === undefined) spooledRows.close();
+        else await changes.close();
         const isCompacted = error instanceof EtcdError && error.code === 'etcd.compacted';
         if (isCompacted && attempt < ATTEMPTS) continue;
         const changeLogSubRevisionLookup =

@@ -32,20 +32,11 @@ const MAX_ROWS = 2 ** 26;
  * Returns the previous snapshot if it is verified and intact, and the last full snapshot is recent enough.
  * @throws NoUsableParent
  */
-export function requireIncrementalParent(
-  {
-    snapshot,
-    hasCurrentKeyEpoch,
-    intactChunks: intactChunkSizeByDigest,
-    intactTables: intactTableSizeByDigest,
-  }: ReadParent,
-  fullEveryMs: number,
-  now: Date,
-): BasisSnapshot {
+export function requireIncrementalParent(parent: ReadParent, fullEveryMs: number, now: Date): BasisSnapshot {
+  const { snapshot, hasCurrentKeyEpoch } = parent;
   if (snapshot === undefined) throw new NoUsableParent('there is no previous snapshot');
   const { summary, snapshotMap } = snapshot;
   const { id, basis, encoding, lastUnambiguousId, proof, rows: rowCounts } = summary;
-  const { rowChunks: chunks, bucketChunks } = snapshotMap;
   if (!hasCurrentKeyEpoch) throw new NoUsableParent(`the keys were rotated since snapshot ${id}`);
   if (basis === undefined || encoding !== 'rows')
     throw new NoUsableParent(`snapshot ${id} was not taken with incremental snapshots enabled, or is opaque`);
@@ -55,14 +46,19 @@ export function requireIncrementalParent(
     throw new NoUsableParent(`snapshot ${id} may belong to another cluster`);
   if (now.getTime() - parseIdTime(basis.full ?? id).getTime() >= fullEveryMs * DUE_SHARE)
     throw new NoUsableParent('the interval for full snapshots has passed');
-  const isIntact =
-    chunks.every(
-      ({ digest, table }) => intactChunkSizeByDigest.has(digest) && intactTableSizeByDigest.has(table),
-    ) && bucketChunks.every(({ digest }) => intactChunkSizeByDigest.has(digest));
-  if (!isIntact) throw new NoUsableParent(`parts of snapshot ${id} are missing or corrupt`);
+  requireIntactParent(parent);
   if (rowCounts.total > MAX_ROWS) throw new NoUsableParent('the database has too many rows');
   if (summary.keys === undefined) throw new NoUsableParent(`snapshot ${id} was taken by an earlier release`);
-  return { summary, basis, keys: summary.keys, map: snapshotMap, chunks };
+  return { summary, basis, keys: summary.keys, map: snapshotMap, chunks: snapshotMap.rowChunks };
+}
+
+/** An incremental snapshot cannot store the parent's rows again, because it does not have them. @throws NoUsableParent */
+export function requireIntactParent({ snapshot, intactChunks, intactTables }: ReadParent): void {
+  const { summary, snapshotMap } = snapshot!;
+  const isIntact =
+    snapshotMap.rowChunks.every(({ digest, table }) => intactChunks.has(digest) && intactTables.has(table)) &&
+    snapshotMap.bucketChunks.every(({ digest }) => intactChunks.has(digest));
+  if (!isIntact) throw new NoUsableParent(`parts of snapshot ${summary.id} are missing or corrupt`);
 }
 
 /**

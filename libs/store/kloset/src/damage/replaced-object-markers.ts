@@ -1,5 +1,5 @@
 import { mapConcurrently } from '@etcd-kloset/timing';
-import { isStorageError } from '@etcd-kloset/storage';
+import { type StorageError } from '@etcd-kloset/storage';
 import * as z from 'zod';
 import { chunkName, clusterPrefix, markerName, parseObjectName, tableName } from '../format/object-names.ts';
 import { type NeededObject, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
@@ -9,7 +9,7 @@ import {
   requireMatchingDigest,
   withoutCacheOrOlderVersions,
 } from '../cluster/cluster-folder.ts';
-import { isObjectError, ignoreObjectError } from '../errors.ts';
+import { isObjectError, ignoreObjectError, type KlosetStoreError } from '../errors.ts';
 import { readUnverifiedObject, readObject, type SizeRange } from '../store/read-object.ts';
 import {
   type Marker,
@@ -254,9 +254,19 @@ const OBJECT_BYTES: SizeRange = { usual: 16 * 1024 * 1024, most: MAX_CHUNK_OBJEC
  */
 export async function isMissingOrCorrupt(
   cluster: Pick<Cluster, 'store' | 'id'>,
-  { kind, digest }: Pick<NeededObject, 'kind' | 'digest'>,
+  object: Pick<NeededObject, 'kind' | 'digest'>,
   signal?: AbortSignal,
 ): Promise<boolean | undefined> {
+  const error = await findReadError(cluster, object, signal);
+  return error?.code === 'storage.frozen' ? undefined : error !== undefined;
+}
+
+/** Reads the current version of an object from the store, and returns why it is unusable. */
+export async function findReadError(
+  cluster: Pick<Cluster, 'store' | 'id'>,
+  { kind, digest }: Pick<NeededObject, 'kind' | 'digest'>,
+  signal?: AbortSignal,
+): Promise<KlosetStoreError | StorageError | undefined> {
   const name = (kind === 'chunk' ? chunkName : tableName)(cluster.id, digest);
   try {
     await readObject(
@@ -268,10 +278,10 @@ export async function isMissingOrCorrupt(
       },
       signal,
     );
-    return false;
+    return undefined;
   } catch (error) {
     if (!isObjectError(error)) throw error;
-    return isStorageError(error) && error.code === 'storage.frozen' ? undefined : true;
+    return error;
   }
 }
 

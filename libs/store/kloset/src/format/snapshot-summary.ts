@@ -118,6 +118,8 @@ export const summarySchema = z.object({
   /** Why the snapshot is unverified, or which hashes differ. */
   proofReason: z.string().optional(),
   parent: z.string().optional(),
+  /** Since this time, a backup has written or read back every object that the snapshot needs, except those in cold storage. */
+  readBackAt: z.iso.datetime().optional(),
   /**
    * Set if this snapshot appears to come from a different etcd cluster than earlier snapshots of the same
    * name. It is the id of the last snapshot known to come from the original cluster. A user who asks for
