@@ -49,6 +49,8 @@ await describeWith(requireEtcd(), 'write-back', () => {
     for (const key of ['app/gone', 'app/other', 'app/same', 'apple']) await etcd.put(key, 'then');
     await etcd.put('-dash', 'then');
     await etcd.put('lock/me', 'then', await etcd.grantLease(4321));
+    await etcd.put('mixed/config', 'then');
+    await etcd.put('mixed/lock', 'then', await etcd.grantLease(3600));
     await fillEtcdWithKubeObjects(etcd, { scale: 0.001 });
     before = (await program.runAndParseJson<{ snapshot: string }>(['backup', ...to])).snapshot;
     await etcd.put('app/other', 'now');
@@ -56,6 +58,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     await etcd.delete('app/gone');
     await etcd.delete('apple');
     await etcd.delete('lock/me');
+    await etcd.delete('mixed/lock');
     await etcd.delete('-dash');
   });
   afterAll(async () => {
@@ -80,7 +83,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     });
     expect(asked.stderr).toContain('app/new\\x0a\\x1b[31m');
     expect(asked.stderr).toContain(
-      '1 key with a different value than in the snapshot: --overwrite writes them',
+      '1 key with a different value or lease than in the snapshot: --overwrite writes them',
     );
     const shown = await program.run(['write-back', before, 'app', '--dry-run', ...to]);
     expect(shown).toMatchObject({
@@ -180,12 +183,13 @@ await describeWith(requireEtcd(), 'write-back', () => {
   it('skips a lock by default, and restores it with or without its lease on request', async () => {
     const words = ['write-back', before, 'lock/me', ...to];
     const skipped = await program.run([...words, '--yes']);
-    expect(skipped.code).toBe(0);
+    expect(skipped.code).toBe(5);
     expect(skipped.stdout).toMatch(/^skip +lock\/me [^]*^1 key with a lease skipped/m);
     expect(await program.runAndParseJson([...words, '--dry-run'])).toMatchObject({
       writes: [],
       skippedLeased: [{ key: 'lock/me' }],
     });
+    expect((await program.run([...words.with(2, 'mixed/'), '--yes'])).code).toBe(0);
     expect((await program.run([...words, '--with-leases', '--make-permanent', '--yes'])).code).toBe(2);
     expect((await etcd.range('lock/me')).kvs).toEqual([]);
 
@@ -202,22 +206,14 @@ await describeWith(requireEtcd(), 'write-back', () => {
     expect(kvs[0]!.lease).not.toBe(0n);
   });
 
-  it('shows in the preview that an overwritten key keeps a lease attached after the snapshot', async () => {
-    const lease = await etcd.grantLease(3600, 0xabcn);
-    await etcd.put('app/same', 'mistake', lease);
-    const words = ['write-back', before, 'app/same', 'app/other', ...to, '--overwrite', '--dry-run'];
-    const { stdout } = await program.run(words);
-    const { writes } = await program.runAndParseJson<{ writes: { key: string; keepsLease?: string }[] }>(
-      words,
-    );
-    await etcd.put('app/same', 'then');
-    expect(stdout).toContain(
-      '1 key will keep a lease that was attached after the snapshot:\n  app/same\netcd deletes',
-    );
-    expect(writes.map(({ key, keepsLease }) => [key, keepsLease])).toEqual([
-      ['app/other', undefined],
-      ['app/same', '0000000000000abc'],
-    ]);
+  it('gives overwritten keys their backed-up leases, so that they outlive the lease of a mistake', async () => {
+    const [original] = (await etcd.range('lock/me')).kvs;
+    const lease = await etcd.grantLease(3600);
+    for (const key of ['app/same', 'lock/me']) await etcd.put(key, 'mistake', lease);
+    await program.runAndParseJson(['write-back', before, 'app/same', 'lock/me', ...to, '--overwrite', '--yes']);
+    await etcd.revokeLease(lease);
+    expect((await etcd.range('app/same')).kvs).toMatchObject([{ value: Buffer.from('then'), lease: 0n }]);
+    expect((await etcd.range('lock/me')).kvs).toMatchObject([{ lease: original!.lease }]);
   });
 
   it('refuses Kubernetes objects without --bypass-api-server', async () => {

@@ -33,7 +33,8 @@ import {
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { readStoredLeaseTtls, getRevisionRange } from '@etcd-kloset/restore';
 import { CliError } from '../cli-error.ts';
-import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
+import { type Action, type Invocation } from '../commands/command.ts';
+import { PARTIAL_SUCCESS } from '../commands/exit-codes.ts';
 import { type writeBackOptions } from '../commands/write-back.ts';
 import { limitYoungGeneration } from '../gc-tuning.ts';
 import { formatCountWithNoun } from '../output/format.ts';
@@ -87,9 +88,6 @@ function readBackupLabels(
   const read = (name: keyof BackupLabels): string | undefined => labels[getLabelPrefix(options) + name];
   return { of: read('of'), to: read('to'), keys: read('keys'), at: read('at') };
 }
-
-/** Some keys were skipped, because another client changed them in the meantime. */
-const PARTIAL_SUCCESS: ExitCode = 5;
 
 export const writeBack: Action<typeof writeBackOptions> = async (invocation) => {
   const { options, report, signal } = invocation;
@@ -150,7 +148,8 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         isKubernetesKey(pair.latin1Key),
       );
       const attachesLeases =
-        options.makePermanent !== true && (options.withLeases === true || kubernetesObjectWrites.length > 0);
+        options.makePermanent !== true &&
+        remainingWritePlan.writes.some(({ backupEntry }) => (backupEntry?.lease ?? 0n) !== 0n);
       const ttlsByLeaseId = attachesLeases
         ? withShortTtlsForMissingLeases(await readStoredLeaseTtls(snapshot), kubernetesObjectWrites)
         : undefined;
@@ -169,9 +168,12 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         await readWithThaw(listNeededChunks, () =>
           requireReadableSecrets(writeBackContext, options.encryptionConfig),
         );
+      const isPlanComplete =
+        remainingWritePlan.changed.length === 0 &&
+        !hasSelectorOfOnlySkippedKeys(keySelectors, backupAndLiveEntryPairs, remainingWritePlan);
       if (options.dryRun === true || remainingWritePlan.writes.length === 0) {
         report.answer(buildJsonResult(writeBackContext), () => previewText);
-        return options.dryRun === true || remainingWritePlan.changed.length === 0 ? 0 : PARTIAL_SUCCESS;
+        return options.dryRun === true || isPlanComplete ? 0 : PARTIAL_SUCCESS;
       }
       await requireUserConfirmation(invocation, previewText, 'write-back.not-agreed');
 
@@ -224,12 +226,33 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
           }),
       );
       const areAllKeysWritten = [...outcomesByKeyPair.values()].every((outcome) => outcome === 'written');
-      return areAllKeysWritten && remainingWritePlan.changed.length === 0 ? 0 : PARTIAL_SUCCESS;
+      return areAllKeysWritten && isPlanComplete ? 0 : PARTIAL_SUCCESS;
     } finally {
       await liveView.close();
     }
   });
 };
+
+/**
+ * Whether a KEY argument selects only keys that are skipped because of their leases. The user then meant these keys,
+ * unlike the locks among the other keys of a folder.
+ */
+function hasSelectorOfOnlySkippedKeys(
+  keySelectors: readonly KeyChoice[],
+  selectedPairs: readonly KeyPair[],
+  { skippedLeased }: WriteBackPlan,
+): boolean {
+  const skippedPairs = new Set(skippedLeased);
+  return keySelectors.some(({ key, isPrefix }) => {
+    const selectedKey = decodeLatin1(key);
+    const isSelected = ({ latin1Key }: KeyPair): boolean =>
+      isPrefix ? latin1Key.startsWith(selectedKey) : latin1Key === selectedKey;
+    return (
+      skippedLeased.some(isSelected) &&
+      selectedPairs.every((pair) => !isSelected(pair) || skippedPairs.has(pair))
+    );
+  });
+}
 
 /**
  * Rejects snapshots that may be read but must not be written back: an incomplete one, and a `latest` that is

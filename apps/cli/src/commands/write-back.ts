@@ -7,7 +7,7 @@ import { snapshotArgument } from './show.ts';
 
 export const writeBackOptions = {
   prefix: flagOption('treat each KEY as a plain prefix, as etcdctl does', { commandLineOnly: true }),
-  overwrite: confirmationFlag('also overwrite keys that now have a different value'),
+  overwrite: confirmationFlag('also overwrite keys that differ now, and give them their backed-up leases'),
   deleteExtra: confirmationFlag('delete keys that exist now but are not in the snapshot'),
   withLeases: confirmationFlag(
     'also restore leased keys, together with their leases; a recreated lease expires unless a client renews it',
@@ -48,7 +48,8 @@ export const writeBack = defineCommand({
 and takes a backup first. It writes nothing unless that backup is verified. Keys that another client changes
 in the meantime are skipped, and the exit code is then 5. Needs the owner key.
 
-Keys that had a lease, such as locks, are skipped unless you give --with-leases or --make-permanent.
+Missing keys that had a lease, such as locks, are skipped unless you give --with-leases or --make-permanent.
+The exit code is 5 if a KEY selects only such keys.
 
 For Kubernetes objects, use \`revert\`, which writes through the API server.`,
   arguments: [

@@ -2,7 +2,6 @@ import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import {
   toTextOrBase64Field,
   type ClusterView,
-  keepsLeaseAttachedSinceBackup,
   type KeyPair,
   formatKey,
   type KeyView,
@@ -106,7 +105,6 @@ export function formatPreview(writeBackContext: WriteBackContext): string {
     ...formatSkippedKeyCounts(skippedPairs),
     ...formatSkippedLeased(skippedLeased),
     ...listLeaseNotes(writeBackContext),
-    ...formatKeysKeepingNewerLease(writes),
     ...(kubernetesObjectWrites.length === 0
       ? []
       : [
@@ -157,7 +155,7 @@ function formatSkippedKeyCounts(skippedPairs: readonly KeyPair[]): string[] {
     ...(differingValueCount === 0
       ? []
       : [
-          `${formatCountWithNoun(differingValueCount, 'key')} with a different value than in the snapshot: --overwrite writes them`,
+          `${formatCountWithNoun(differingValueCount, 'key')} with a different value or lease than in the snapshot: --overwrite writes them`,
         ]),
     ...(keysNotInSnapshotCount === 0
       ? []
@@ -174,18 +172,8 @@ function formatSkippedLeased(skippedPairs: readonly KeyPair[]): string[] {
   ];
 }
 
-function formatKeysKeepingNewerLease(writes: readonly KeyPair[]): string[] {
-  return formatKeyListWithAdvice(
-    writes.filter(keepsLeaseAttachedSinceBackup),
-    'will keep a lease that was attached after the snapshot',
-    'etcd deletes such a key when the lease expires. To drop the lease, delete the key first and then write it back.',
-  );
-}
-
 function listLeaseNotes({ plan: { writes }, leases }: WriteBackContext): string[] {
-  const leasedWrites = writes.filter(
-    ({ backupEntry, liveEntry }) => (backupEntry?.lease ?? 0n) !== 0n && liveEntry === undefined,
-  );
+  const leasedWrites = writes.filter(({ backupEntry }) => (backupEntry?.lease ?? 0n) !== 0n);
   if (leasedWrites.length === 0) return [];
   if (leases === undefined) {
     return [
@@ -281,7 +269,6 @@ export function buildJsonResult(
     writes: plan.writes.map((pair) => ({
       ...toTextOrBase64Field('key', pair.latin1Key),
       change: classifyChange(pair),
-      ...(keepsLeaseAttachedSinceBackup(pair) && { keepsLease: formatLeaseId(pair.liveEntry!.lease) }),
       outcome: result?.outcomes.get(pair) ?? null,
     })),
     left: plan.left.map(({ latin1Key, backupEntry: entryInSnapshot }) => ({

@@ -74,7 +74,6 @@ export {
 } from './summary/read-member-data-dir.ts';
 export { type Sizes, measureStoreSizes } from './summary/store-sizes.ts';
 export {
-  keepsLeaseAttachedSinceBackup,
   type KeyChoice,
   type KeyPair,
   findSelectedKeysInBothViews,

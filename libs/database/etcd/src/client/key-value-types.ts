@@ -54,8 +54,8 @@ export interface KeyWrite {
   readonly key: Uint8Array;
   /** Undefined deletes the key. */
   readonly value: Uint8Array | undefined;
-  /** The lease id, or `as now` to keep the lease of an existing key. Default: no lease. */
-  readonly lease?: bigint | 'as now' | undefined;
+  /** Default: no lease. */
+  readonly lease?: bigint | undefined;
 }
 
 export interface ConditionalWriteResult {

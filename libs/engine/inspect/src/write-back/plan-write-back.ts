@@ -66,25 +66,29 @@ export interface WriteBackPlan {
    * recreates. Written without a lease, a lock would name a dead owner for ever.
    */
   readonly skippedLeased: readonly KeyPair[];
-  /** How many keys already have the value in the backup. */
+  /** How many keys are already as in the backup. */
   readonly same: number;
   /** The keys that are skipped because another client changed them after an interrupted write-back began. */
   readonly changed: readonly KeyPair[];
 }
 
 export interface WriteBackChoices {
-  /** Also overwrites existing keys with a different value. By default only missing keys are written. */
+  /** Also overwrites existing keys that differ. By default only missing keys are written. */
   readonly overwrite?: boolean | undefined;
   /** Deletes keys that are not in the backup. */
   readonly deleteExtra?: boolean | undefined;
   /** Selects the missing keys that are written although they had a lease. By default all of them are skipped. */
   readonly restoresLeased?: ((key: string) => boolean) | undefined;
+  /** Treats every key in the backup as a key without a lease. */
+  readonly makePermanent?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Decides which keys to write by comparing values. It also reads every value that will be written, so that
- * unreadable data is found before the first write.
+ * Decides which keys to write. A key differs if it has another value, or if it expires on only one side. Another
+ * lease alone is no difference, because a running client has then registered the same value again.
+ *
+ * The function also reads every value that will be written, so that unreadable data is found before the first write.
  */
 export async function planWriteBack(
   snapshotView: KeyView,
@@ -94,6 +98,7 @@ export async function planWriteBack(
     overwrite = false,
     deleteExtra = false,
     restoresLeased: shouldRestoreLeasedKey = () => false,
+    makePermanent = false,
     signal,
   }: WriteBackChoices = {},
 ): Promise<WriteBackPlan> {
@@ -119,12 +124,15 @@ export async function planWriteBack(
   );
   const unchangedPairs = new Set<KeyPair>();
   const markPairIfUnchanged = (at: number, value: Uint8Array): void => {
+    const pair = pairsInBackupAndCluster[at];
+    if (pair === undefined) return;
     const digestOffset = at * DIGEST_BYTES;
+    const shouldBePermanent = makePermanent || pair.backupEntry!.lease === 0n;
     if (
-      at < pairsInBackupAndCluster.length &&
+      shouldBePermanent === (pair.liveEntry!.lease === 0n) &&
       hashValue(value).equals(liveValueDigests.subarray(digestOffset, digestOffset + DIGEST_BYTES))
     )
-      unchangedPairs.add(pairsInBackupAndCluster[at]!);
+      unchangedPairs.add(pair);
   };
   await snapshotView.readValues(
     [...pairsInBackupAndCluster, ...pairsToRecreate].map((pair) => pair.backupEntry!),
@@ -173,19 +181,6 @@ export async function skipChangedKeys(
     writes: plan.writes.filter((pair) => !pairsChangedSincePlan.has(pair)),
     changed: [...pairsChangedSincePlan],
   };
-}
-
-/**
- * Whether overwriting this key leaves it attached to a lease that it did not have in the backup. etcd then deletes the
- * restored value when that lease expires.
- */
-export function keepsLeaseAttachedSinceBackup({ backupEntry, liveEntry }: KeyPair): boolean {
-  return (
-    backupEntry !== undefined &&
-    liveEntry !== undefined &&
-    liveEntry.lease !== 0n &&
-    liveEntry.lease !== backupEntry.lease
-  );
 }
 
 const DIGEST_BYTES = 32;

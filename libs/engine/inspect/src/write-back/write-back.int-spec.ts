@@ -9,7 +9,6 @@ import {
 } from '@etcd-kloset/testing';
 import { type ClusterView, viewCluster } from '../keys/view-cluster.ts';
 import {
-  keepsLeaseAttachedSinceBackup,
   findSelectedKeysInBothViews,
   planWriteBack,
   skipChangedKeys,
@@ -222,22 +221,27 @@ for (const version of testedEtcdVersions()) {
       expect(await readAllValues('service/')).toEqual({ 'service/config': 'then' });
     });
 
-    it('detects an overwritten key that keeps a lease attached after the backup', async () => {
+    it('gives an overwritten key the lease that it had in the backup, or none', async () => {
       const [original, later] = [await etcd.grantLease(3600), await etcd.grantLease(3600)];
-      for (const key of ['keep/attached', 'keep/plain']) await etcd.put(key, 'then');
-      for (const key of ['keep/moved', 'keep/same']) await etcd.put(key, 'then', original);
+      for (const key of ['keep/attached', 'keep/only-attached']) await etcd.put(key, 'then');
+      for (const key of ['keep/detached', 'keep/moved', 'keep/registered-again'])
+        await etcd.put(key, 'then', original);
       const then = await view();
       for (const key of ['keep/attached', 'keep/moved']) await etcd.put(key, 'now', later);
-      await etcd.put('keep/plain', 'now');
-      await etcd.put('keep/same', 'now', original);
-      const planned = await plan(then, 'keep/', { overwrite: true });
-      expect(planned.writes.filter(keepsLeaseAttachedSinceBackup).map(({ latin1Key }) => latin1Key)).toEqual([
-        'keep/attached',
-        'keep/moved',
+      for (const key of ['keep/only-attached', 'keep/registered-again']) await etcd.put(key, 'then', later);
+      await etcd.put('keep/detached', 'then');
+      await write(then, await plan(then, 'keep/', { overwrite: true }), { leases: new Map() });
+      const { kvs } = await etcd.range('keep/', { rangeEnd: 'keep0' });
+      expect(kvs.map(({ key, value, lease }) => [String(key), String(value), lease])).toEqual([
+        ['keep/attached', 'then', 0n],
+        ['keep/detached', 'then', original],
+        ['keep/moved', 'then', original],
+        ['keep/only-attached', 'then', 0n],
+        ['keep/registered-again', 'then', later],
       ]);
-      await write(then, planned);
-      await etcd.revokeLease(later);
-      expect(await readAllValues('keep/')).toEqual({ 'keep/plain': 'then', 'keep/same': 'then' });
+      const permanent = { overwrite: true, makePermanent: true };
+      await write(then, await plan(then, 'keep/', permanent));
+      expect(await plan(then, 'keep/', permanent)).toMatchObject({ writes: [], same: 5 });
     });
 
     it('reattaches the original lease if it still exists, and otherwise grants it again', async () => {
@@ -285,12 +289,6 @@ for (const version of testedEtcdVersions()) {
       await write(then, lost, { leases: new Map([[gone, 77]]) });
       granting.mockRestore();
       expect(await leasesNow()).toEqual([ending, gone]);
-
-      // An existing key keeps its current lease, which a client may be renewing.
-      const other = await etcd.grantLease(3600);
-      await etcd.put('lease/alive', 'now', other);
-      await write(then, await plan(then, 'lease/', { overwrite: true }), { leases: new Map() });
-      expect(await leasesNow()).toEqual([other, gone]);
     });
   });
 }

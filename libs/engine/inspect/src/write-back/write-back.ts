@@ -14,7 +14,7 @@ export type WriteOutcome =
   | 'not known';
 
 export interface WriteBackOptions {
-  /** The TTLs in seconds, by lease id, for restoring keys with their leases. By default keys get no lease. */
+  /** The TTLs in seconds, by lease id, for restoring keys with their leases. By default keys get no lease, also if they have one now. */
   readonly leases?: ReadonlyMap<bigint, number> | undefined;
   /** Called as soon as each transaction has ended, even if a later one fails. */
   readonly onOutcome: (pairs: readonly KeyPair[], outcome: WriteOutcome) => void;
@@ -184,22 +184,15 @@ function getExpectedModRevision({ liveEntry }: KeyPair): bigint {
   return BigInt(liveEntry?.modRevision ?? 0);
 }
 
-/** An existing key keeps its current lease, if it has one, because a client may be renewing it. */
-function chooseLease(
-  { backupEntry, liveEntry }: KeyPair,
-  leaseTtls: WriteBackOptions['leases'],
-): KeyWrite['lease'] {
-  if (liveEntry !== undefined) return 'as now';
-  return leaseTtls === undefined ? undefined : backupEntry?.lease;
+function chooseLease({ backupEntry }: KeyPair, leaseTtls: WriteBackOptions['leases']): bigint {
+  return leaseTtls === undefined ? 0n : (backupEntry?.lease ?? 0n);
 }
 
-/** Returns the leases that the write attaches, excluding those that existing keys keep. */
 function listLeasesToAttach(
   pairs: readonly KeyPair[],
   leaseTtls: WriteBackOptions['leases'],
 ): readonly bigint[] {
-  const leaseIds = new Set(pairs.map((pair) => chooseLease(pair, leaseTtls)));
-  return [...leaseIds].filter((id) => typeof id === 'bigint' && id !== 0n) as bigint[];
+  return [...new Set(pairs.map((pair) => chooseLease(pair, leaseTtls)))].filter((id) => id !== 0n);
 }
 
 /** Whether any member rejected the request, regardless of how the attempts on other members ended. */
