@@ -165,7 +165,10 @@ await describeWith(
       // This also fills the cache with the later snapshot.
       expect(await succeed('get latest /marker', reader)).toBe('forged');
       for (const line of [`restore latest --time ${before} --output out.db`, 'snapshots', 'restore-points'])
-        expect((await attempt(line, reader)).stderr).toMatch(/tampered with: .* was deleted at 2[^]*--as-of/);
+        expect(await attempt(line, reader)).toMatchObject({
+          code: 1,
+          stderr: expect.stringMatching(/tampered with: .* was deleted at 2[^]*--as-of/) as string,
+        });
     });
 
     it('raises one alarm after everything is overwritten', async () => {

@@ -1,5 +1,5 @@
 import { createCipheriv } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -152,6 +152,18 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
       const ended = await program.run(['diff', a, b, ...owner, ...live]);
       expect({ a, b, ...ended }).toMatchObject({ code: 0, stdout: '' });
     }
+  });
+
+  it('exits with 5 if a file does not match its checksum, even if no key differs', async () => {
+    const file = path.join(folder, 'corrupt.db');
+    await program.runAndParseJson(['restore', snapshots[1]!, ...owner, '--output', file]);
+    const bytes = readFileSync(file);
+    bytes[bytes.length - 1]! ^= 1;
+    await writeFile(file, bytes);
+    expect(await program.run(['diff', snapshots[1]!, file, ...owner])).toMatchObject({
+      code: 5,
+      stderr: expect.stringContaining(`${file} is corrupt`) as string,
+    });
   });
 
   it('fails if etcd writes to a data directory while it is being read', async () => {

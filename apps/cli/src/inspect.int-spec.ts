@@ -13,6 +13,14 @@ function object(kind: string, name: string, more: object = {}, apiVersion = 'v1'
   return JSON.stringify({ apiVersion, kind, metadata: { name, ...more } });
 }
 
+/** Builds a Kubernetes object as protobuf. `fields` is the encoded message, in hexadecimal. */
+function protobufObject(kind: string, fields: string): Buffer {
+  const field = (number: number, content: Buffer): Buffer =>
+    Buffer.concat([Buffer.of((number << 3) | 2, content.length), content]);
+  const type = Buffer.concat([field(1, Buffer.from('v1')), field(2, Buffer.from(kind))]);
+  return Buffer.concat([Buffer.from('k8s\0'), field(1, type), field(2, Buffer.from(fields, 'hex'))]);
+}
+
 /** Values that a real kube-apiserver encrypted, and its EncryptionConfiguration. */
 const ENCRYPTED = JSON.parse(
   readFileSync(
@@ -108,6 +116,14 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
       const ciphertext = Buffer.from(ENCRYPTED.values[ACCOUNT]!, 'base64').toString('latin1');
       await client.put(ACCOUNT, Buffer.from(ciphertext.replace(':key1:', ':key2:'), 'latin1'));
       await client.put('/registry/secrets/shop/shut', 'k8s:enc:aescbc:v1:key1:0123456789abcdef');
+      // A later release of Kubernetes has added field 900 to a spec and to a status, and a kind.
+      await client.put('/registry/resourcequotas/later/spec', protobufObject('ResourceQuota', '1203a03801'));
+      await client.put(
+        '/registry/resourcequotas/later/status',
+        protobufObject('ResourceQuota', '1a03a03801'),
+      );
+      await client.put('/registry/things/later/kind', protobufObject('Thing', ''));
+      await client.put('/registry/things/later/text', 'not an object');
       await fillEtcdWithKubeObjects(client, { scale: 0.01 });
       await cluster.etcdctl(['snapshot', 'save', file], { member: 0 });
       program = await buildProgram();
@@ -242,6 +258,7 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
     expect(files).toHaveLength(3);
 
     const half = await program.run(['export', 'latest', '-n', 'half', '-o', `${output}-half`, ...owner]);
+    expect(half.code).toBe(5);
     expect(half.stderr).toMatch(
       /^warning: namespace half was being deleted .*: --revision \d+ has all of them/,
     );
@@ -252,7 +269,8 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
     const words = ['-n', 'bare', '-o', output, ...owner];
     const one = await program.run(['export', 'latest', 'configmaps', ...words]);
     expect([one.code, one.stderr]).toEqual([1, expect.stringContaining(`Add --revision ${full} `)]);
-    const { stderr } = await program.run(['export', 'latest', ...words.with(3, `${output}-now`)]);
+    const { code, stderr } = await program.run(['export', 'latest', ...words.with(3, `${output}-now`)]);
+    expect(code).toBe(0);
     expect(stderr).toContain(
       `2 objects of namespace bare were deleted since revision ${full}: --revision ${full} has them`,
     );
@@ -299,8 +317,9 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
       '--revision',
       String(full),
     ]);
+    // The namespace `half` is being deleted.
     expect([code, stderr]).toEqual([
-      0,
+      5,
       expect.stringContaining('--revision takes one value, but was given 2'),
     ]);
     expect(readdirSync(path.join(output, '1-cluster/00-namespaces'))).toEqual(['bare.yaml', 'half.yaml']);
@@ -409,7 +428,31 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
   it('finds text in keys and in values', async () => {
     expect((await ask('find', 'latest', 'LINES', '-i')).map(({ key }) => key)).toEqual(['n/two\nlines']);
     expect(await ask('find', 'latest', 'value of n//')).toEqual([]);
-    expect((await ask('find', 'latest', 'value of n//', '--values')).map(({ key }) => key)).toEqual(['n//x']);
+    const hits = await ask('find', 'latest', 'value of n//', 'n/', '--values');
+    expect(hits.map(({ key }) => key)).toEqual(['n//x']);
+  });
+
+  it('prints its hits and exits with 5 if `find` cannot decrypt a value', async () => {
+    expect(await program.run(['find', 'latest', 'value of n//', '--values', ...owner])).toMatchObject({
+      code: 5,
+      stdout: 'n//x\n',
+      stderr: expect.stringContaining('1 value that Kubernetes encrypted could not be searched') as string,
+    });
+  });
+
+  it.each([
+    ['resourcequotas/later/spec', { export: 5, manifest: 5, yaml: 5 }],
+    ['resourcequotas/later/status', { export: 0, manifest: 0, yaml: 5 }],
+    ['things/later/kind', { export: 5, manifest: 5, yaml: 5 }],
+    ['things/later/text', { export: 0, manifest: 5, yaml: 0 }],
+  ])('exits with 5 only if the output lacks something of %s', async (name, expected) => {
+    const exitCodeOf = async (command: string, ...more: string[]): Promise<number | null> =>
+      (await program.run([command, 'latest', `/registry/${name}`, ...more, ...owner])).code;
+    expect({
+      export: await exitCodeOf('export', '--prefix', '-o', path.join(folder, name)),
+      manifest: await exitCodeOf('get', '--manifest'),
+      yaml: await exitCodeOf('get', '--format', 'yaml'),
+    }).toEqual(expected);
   });
 
   it('never exports a file outside the output folder', async () => {

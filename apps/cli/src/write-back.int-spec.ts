@@ -210,7 +210,15 @@ await describeWith(requireEtcd(), 'write-back', () => {
     const [original] = (await etcd.range('lock/me')).kvs;
     const lease = await etcd.grantLease(3600);
     for (const key of ['app/same', 'lock/me']) await etcd.put(key, 'mistake', lease);
-    await program.runAndParseJson(['write-back', before, 'app/same', 'lock/me', ...to, '--overwrite', '--yes']);
+    await program.runAndParseJson([
+      'write-back',
+      before,
+      'app/same',
+      'lock/me',
+      ...to,
+      '--overwrite',
+      '--yes',
+    ]);
     await etcd.revokeLease(lease);
     expect((await etcd.range('app/same')).kvs).toMatchObject([{ value: Buffer.from('then'), lease: 0n }]);
     expect((await etcd.range('lock/me')).kvs).toMatchObject([{ lease: original!.lease }]);

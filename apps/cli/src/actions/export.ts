@@ -23,7 +23,8 @@ import {
 import { toJson } from '@etcd-kloset/kubernetes';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { CliError } from '../cli-error.ts';
-import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
+import { type Action, type Invocation } from '../commands/command.ts';
+import { PARTIAL_SUCCESS } from '../commands/exit-codes.ts';
 import { type exportOptions } from '../commands/export.ts';
 import { formatCount, formatCountWithNoun } from '../output/format.ts';
 import { formatShellCommand } from '../output/shell-command.ts';
@@ -36,7 +37,7 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
   const folder = path.resolve(options.output);
   await requireEmptyFolder(folder);
   return withSnapshotView(invocation, reference, async (view, readWithThaw, snapshot) => {
-    const entries = await selectEntries(view, readWithThaw, invocation);
+    const { entries, isNamespaceHalfDeleted } = await selectEntries(view, readWithThaw, invocation);
     if (entries.length === 0) throw new CliError('export.nothing', `no key in ${view.title} matches`);
     const decryptor = await loadValueDecryptor(snapshot, options.encryptionConfig, signal);
     const filesByRemark = new Map<string, string[]>();
@@ -130,7 +131,11 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
               ]),
         ].join('\n'),
     );
-    return result.raw.some(({ error }) => error !== undefined) ? PARTIAL_SUCCESS : 0;
+    const isIncomplete =
+      isNamespaceHalfDeleted ||
+      result.unknownFields.length > 0 ||
+      result.raw.some(({ isObject }) => isObject);
+    return isIncomplete ? PARTIAL_SUCCESS : 0;
   });
 };
 
@@ -139,8 +144,9 @@ async function selectEntries(
   view: KeyView,
   readWithThaw: ReadWithThaw,
   { arguments: [, prefixArgument], options, report, signal }: Invocation<typeof exportOptions>,
-): Promise<KeyEntry[]> {
+): Promise<{ readonly entries: KeyEntry[]; readonly isNamespaceHalfDeleted: boolean }> {
   const entriesPerNamespace: KeyEntry[][] = [];
+  let isNamespaceHalfDeleted = false;
   for (const namespace of options.namespace.length === 0 ? [undefined] : new Set(options.namespace)) {
     const entries = await readWithThaw(
       async () => listChunksForEntries(await listEntriesToThawForNameLookup(view, namespace)),
@@ -158,6 +164,8 @@ async function selectEntries(
           namespace === undefined ? undefined : await findRevisionBeforeDeletion(view, isSelected, namespace);
         if (stateBeforeDeletion !== undefined)
           report.warn(formatDeletionWarning(namespace!, view, stateBeforeDeletion));
+        isNamespaceHalfDeleted ||=
+          stateBeforeDeletion?.isOfNamespace === true && stateBeforeDeletion.objects > 0;
         return (await listEntriesWithPrefix(view, range.prefix, signal)).filter(({ latin1Key }) =>
           isSelected(latin1Key),
         );
@@ -166,7 +174,8 @@ async function selectEntries(
     entriesPerNamespace.push(entries);
   }
   // A cluster-wide object that is given by its name matches for each namespace.
-  return [...new Map(entriesPerNamespace.flat().map((entry) => [entry.latin1Key, entry])).values()];
+  const entries = [...new Map(entriesPerNamespace.flat().map((entry) => [entry.latin1Key, entry])).values()];
+  return { entries, isNamespaceHalfDeleted };
 }
 
 const FIELD_MANAGERS_SCRIPT = 'field-managers.sh';
@@ -181,9 +190,6 @@ restore() {
 
 /** kubectl ignores this extension, so it does not try to apply the script. */
 const NODES_SCRIPT = 'nodes.sh';
-
-/** Some values were written still encrypted, because their Kubernetes encryption key was not available. */
-const PARTIAL_SUCCESS: ExitCode = 5;
 
 function formatDeletionWarning(
   namespace: string,

@@ -1,5 +1,6 @@
 import { listChunksForEntries, toKeyDocument, type KeyEntry, formatKey } from '@etcd-kloset/inspect';
 import { type Action } from '../commands/command.ts';
+import { PARTIAL_SUCCESS } from '../commands/exit-codes.ts';
 import { type findOptions } from '../commands/find.ts';
 import { formatCountWithNoun } from '../output/format.ts';
 import { loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
@@ -43,11 +44,12 @@ export const find: Action<typeof findOptions> = async (invocation) => {
         () =>
           view.readValues(entriesForValueSearch, (at, value) => {
             const entry = entriesForValueSearch[at]!;
-            let plaintext = value;
+            let plaintext: Uint8Array;
             try {
               plaintext = decryptor.decrypt(entry.key, value);
             } catch {
               undecryptedCount++;
+              return;
             }
             if (
               containsSearchText(
@@ -78,7 +80,7 @@ export const find: Action<typeof findOptions> = async (invocation) => {
         `${noMatchPhrase}${underPrefixPhrase} in ${view.title} contains ${JSON.stringify(searchArgument)}${valuesHint}`,
       );
     }
-    return 0;
+    return undecryptedCount === 0 ? 0 : PARTIAL_SUCCESS;
   });
 };
 

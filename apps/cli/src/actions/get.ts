@@ -3,6 +3,7 @@ import {
   type Json,
   type JsonObject,
   type KnownTypes,
+  listUnknownFieldsMissingFrom,
   toManifest,
   toJson,
   toYaml,
@@ -22,6 +23,7 @@ import {
   expandKindAndNames,
 } from '@etcd-kloset/inspect';
 import { type Action, type Invocation } from '../commands/command.ts';
+import { PARTIAL_SUCCESS } from '../commands/exit-codes.ts';
 import { type getOptions } from '../commands/get.ts';
 import { decryptValue, loadValueDecryptor, readValues } from '../store/decrypt-kubernetes-values.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
@@ -33,6 +35,8 @@ interface FoundValue {
   readonly value: Uint8Array;
   /** The decoded Kubernetes object. Undefined for other values, and if the raw value was requested. */
   readonly object: JsonObject | undefined;
+  /** Whether fields are missing, or the value is shown raw although its object or manifest was requested. */
+  readonly isIncomplete: boolean;
 }
 
 export const get: Action<typeof getOptions> = async (invocation) => {
@@ -62,22 +66,31 @@ export const get: Action<typeof getOptions> = async (invocation) => {
     const foundValues = entries.map((entry, at): FoundValue => {
       const value = values[at]!;
       const kubernetesType = readObjectType(value);
-      const undecodedValue = { entry, value, object: undefined };
-      if (kubernetesType === undefined && isDecodingRequested && !isDeleted(entry))
+      const isPlainValue = kubernetesType === undefined && !isDeleted(entry);
+      const undecodedValue = {
+        entry,
+        value,
+        object: undefined,
+        isIncomplete: isPlainValue && options.manifest === true,
+      };
+      if (isPlainValue && isDecodingRequested)
         report.warn(`${formatKey(entry.latin1Key)} is not a Kubernetes object, so its raw value is shown`);
       if (decryptor === undefined || kubernetesType === undefined) return undecodedValue;
       // Unless a format was requested, an encrypted value is shown raw instead of causing an error.
       if (!isDecodingRequested && kubernetesType === 'encrypted') return undecodedValue;
-      return {
+      const decoded = decodeForDisplay(
         entry,
-        value,
-        object: decodeForDisplay(
-          entry,
-          decryptValue(decryptor, entry, value),
-          apiServicesAndCrds,
-          invocation,
-        ),
-      };
+        decryptValue(decryptor, entry, value),
+        apiServicesAndCrds,
+        invocation,
+      );
+      if (decoded === undefined) return { ...undecodedValue, isIncomplete: isDecodingRequested };
+      const { object, unknownFields } = decoded;
+      if (unknownFields.length > 0)
+        report.warn(
+          `${formatKey(entry.latin1Key)} has unknown fields, which are not shown: ${unknownFields.join(', ')}`,
+        );
+      return { entry, value, object, isIncomplete: unknownFields.length > 0 };
     });
     if (report.json) report.answer(foundValues.map(toValueDocument), () => '');
     else await printValues(foundValues, format, invocation);
@@ -88,7 +101,7 @@ export const get: Action<typeof getOptions> = async (invocation) => {
       report.note(
         'Kubernetes objects were printed in their binary storage format; --format yaml makes them readable',
       );
-    return 0;
+    return foundValues.some(({ isIncomplete }) => isIncomplete) ? PARTIAL_SUCCESS : 0;
   });
 };
 
@@ -97,7 +110,7 @@ function decodeForDisplay(
   value: Uint8Array,
   apiServicesAndCrds: KnownTypes | undefined,
   { options, report }: GetInvocation,
-): JsonObject | undefined {
+): { readonly object: JsonObject; readonly unknownFields: readonly string[] } | undefined {
   const decodedObject = decodeObject(value);
   const name = formatKey(latin1Key);
   if (decodedObject === undefined) {
@@ -109,10 +122,7 @@ function decodeForDisplay(
     report.warn(`${name} cannot be decoded (${typeText}), so its raw value is shown`);
     return undefined;
   }
-  if (decodedObject.unknownFields.length > 0) {
-    report.warn(`${name} has unknown fields, which are not shown: ${decodedObject.unknownFields.join(', ')}`);
-  }
-  if (options.manifest !== true) return decodedObject.object;
+  if (options.manifest !== true) return decodedObject;
   const {
     manifest,
     removed: removedFields,
@@ -120,7 +130,7 @@ function decodeForDisplay(
   } = toManifest(decodedObject.object, { types: apiServicesAndCrds, recreate: options.recreate });
   if (removedFields.length > 0) report.note(`${name}: removed ${removedFields.join(', ')}`);
   remarks.forEach((remark) => report.warn(`${name}: ${remark}`));
-  return manifest;
+  return { object: manifest, unknownFields: listUnknownFieldsMissingFrom(manifest, decodedObject) };
 }
 
 async function printValues(

@@ -29,6 +29,7 @@ import {
 } from '@etcd-kloset/snapshot-io';
 import { findAmbiguousLatestWarning } from '@etcd-kloset/restore';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
+import { PARTIAL_SUCCESS } from '../commands/exit-codes.ts';
 import { type logOptions } from '../commands/key-history.ts';
 import { diffValueLines, chooseDiffLineStyle, toValueDocument } from '../output/value-diff.ts';
 import { formatCount, formatTime, formatCountWithNoun } from '../output/format.ts';
@@ -68,7 +69,7 @@ export const showKeyHistory: Action<typeof logOptions> = async (invocation) => {
         () => listChunksForHistory(snapshots),
         () => printHistory(invocation, snapshots, keyOrObjectName),
       );
-      return Math.max(exitCode, warnOfUnreadableSnapshots(unreadable, report)) as ExitCode;
+      return warnOfUnreadableSnapshots(unreadable, report) || exitCode;
     }),
   );
 };
@@ -119,13 +120,10 @@ async function printHistory(
   const {
     key,
     events,
-    opaque: opaqueSnapshotIds,
+    omissions,
     readValues: readEntryValues,
   } = await findKeyHistory(snapshots, keyOrObjectName, options.namespace);
-  if (opaqueSnapshotIds.length > 0)
-    report.warn(
-      `skipped ${formatCountWithNoun(opaqueSnapshotIds.length, 'snapshot')} stored as opaque files: ${opaqueSnapshotIds.join(', ')}`,
-    );
+  for (const omission of omissions) report.warn(`versions may be missing, because ${omission}`);
   const decryptor = await loadValueDecryptor(
     await openSnapshotsWithAttachments(snapshots, events),
     options.encryptionConfig,
@@ -196,7 +194,7 @@ async function printHistory(
     report.note(
       `omitted: ${formatCountWithNoun(omittedNoiseVersionCount, 'version')} in which only heartbeats or similar fields changed (--include-noise shows them)`,
     );
-  return 0;
+  return omissions.length === 0 ? 0 : PARTIAL_SUCCESS;
 }
 
 function* streamJsonArray(outputBuffer: TextBuffer): Generator<string> {

@@ -20,11 +20,13 @@ export function warnOfUnreadableSnapshots(
   return 1;
 }
 
-/** A list omits hidden backups, which must not look as if retention had removed them. */
+/** A list omits hidden backups, which must not look as if retention had removed them. Returns exit code 1 if there are any. */
 export async function warnOfTamperedBackups(
   search: Parameters<typeof describeTamperedBackups>[0],
   report: Pick<Report, 'warn'>,
-): Promise<void> {
+): Promise<ExitCode> {
   const tampering = await describeTamperedBackups(search);
-  if (tampering !== undefined) report.warn(`${tampering}. ${TAMPERING_ADVICE}`);
+  if (tampering === undefined) return 0;
+  report.warn(`${tampering}. ${TAMPERING_ADVICE}`);
+  return 1;
 }

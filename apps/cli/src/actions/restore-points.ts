@@ -36,7 +36,7 @@ export const printRestorePoints: Action<typeof restorePointsOptions> = async (in
   const prefix = parsePrefixArgument(invocation);
   allowYoungGenerationGrowth();
   return withStore(invocation, prefix === undefined ? 'read' : 'decrypt', async (store, ring) => {
-    await warnOfTamperedBackups(
+    const tamperingExitCode = await warnOfTamperedBackups(
       { store, ring, cluster: options.cluster, time: at ?? (revision === undefined ? 'now' : undefined) },
       report,
     );
@@ -62,9 +62,11 @@ export const printRestorePoints: Action<typeof restorePointsOptions> = async (in
         nonEmptyCatalogs.flatMap(({ ranges }) => ranges),
         invocation,
       );
-    return warnOfUnreadableSnapshots(
-      clusterCatalogs.flatMap(({ unreadable }) => unreadable),
-      report,
+    return (
+      warnOfUnreadableSnapshots(
+        clusterCatalogs.flatMap(({ unreadable }) => unreadable),
+        report,
+      ) || tamperingExitCode
     );
   });
 };

@@ -35,6 +35,7 @@ import {
 } from '@etcd-kloset/revert';
 import { MINUTE_MS } from '@etcd-kloset/timing';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
+import { PARTIAL_SUCCESS } from '../commands/exit-codes.ts';
 import { type revertOptions } from '../commands/revert.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
 import { parseDeletionId } from '../options/value-parsers.ts';
@@ -58,8 +59,6 @@ import { UsageError } from '../usage-error.ts';
 type RevertInvocation = Invocation<typeof revertOptions>;
 
 type AlertFinder = (reverted: IncidentChanges, prefixes: readonly string[]) => Promise<string[]>;
-
-const PARTIAL_SUCCESS: ExitCode = 5;
 
 export const revert: Action<typeof revertOptions> = async (invocation) => {
   const { options, report, signal } = invocation;

@@ -26,12 +26,19 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
     );
   }
   allowYoungGenerationGrowth();
-  const { listed: listedSnapshots, unreadable } = await withStore(invocation, 'read', async (store, ring) => {
-    await warnOfTamperedBackups({ store, ring, cluster: options.cluster, includesChangeLog: false }, report);
+  const {
+    listed: listedSnapshots,
+    unreadable,
+    tamperingExitCode,
+  } = await withStore(invocation, 'read', async (store, ring) => {
+    const tamperingExitCode = await warnOfTamperedBackups(
+      { store, ring, cluster: options.cluster, includesChangeLog: false },
+      report,
+    );
     await requireKnownClusterName(store, ring, options.cluster);
     const clusters = await selectClusters(store, ring, options.cluster);
     const list = await listSnapshots(clusters, options.forgotten === true ? 'forgotten' : 'kept');
-    return { listed: list.snapshots, unreadable: list.unreadable };
+    return { listed: list.snapshots, unreadable: list.unreadable, tamperingExitCode };
   });
   const matchingSnapshots = listedSnapshots.filter(({ summary: { labels } }) =>
     options.label.every(([key, value]) => labels[key] === value),
@@ -60,7 +67,7 @@ export const printSnapshotList: Action<typeof snapshotsOptions> = async (invocat
     })),
     () => (matchingSnapshots.length === 0 ? '' : formatSnapshotTable(matchingSnapshots, report.tableWidth)),
   );
-  return warnOfUnreadableSnapshots(unreadable, report);
+  return warnOfUnreadableSnapshots(unreadable, report) || tamperingExitCode;
 };
 
 function formatSnapshotTable(snapshots: readonly ListedSnapshot[], width: number | undefined): string {

@@ -56,7 +56,8 @@ export const diff = defineCommand({
 only, not revisions or leases. For \`live\` it connects to the cluster as \`backup\` does. A@N and B@N
 select the state at etcd revision N.
 
-The exit code is 0 if nothing differs, 1 if something differs, and 2 on failure.`,
+The exit code is 0 if nothing differs, 1 if something differs, and 2 on failure. It is 5 if a snapshot has
+lost rows, or a file does not match its checksum.`,
   arguments: [
     { name: 'A', about: `the old state: ${sideDescription}`, completes: 'file' },
     { name: 'B', about: 'the new state, in any of the same forms', completes: 'file' },

@@ -35,8 +35,8 @@ export const exportCommand = defineCommand({
   name: 'export',
   about: 'export Kubernetes objects from a snapshot as YAML manifests',
   details: `The files are grouped by namespace and kind, in an order that works for \`kubectl create -R -f
-DIR\`. Values that are not Kubernetes objects are written unchanged. The exit code is 5 if values that
-Kubernetes encrypted could not be decrypted.`,
+DIR\`. Values that are not Kubernetes objects are written unchanged. The exit code is 5 if objects could
+not be decrypted or decoded, if unknown fields were omitted, or if a namespace was half deleted.`,
   arguments: [
     snapshotArgument,
     {

@@ -20,7 +20,8 @@ export const findOptions = {
 export const find = defineCommand({
   name: 'find',
   about: 'search a snapshot for keys or values that contain a text',
-  details: 'The data of Secrets is searched in decoded form, not as base64.',
+  details: `The data of Secrets is searched in decoded form, not as base64. The exit code is 5 if --values
+could not decrypt some values.`,
   arguments: [
     snapshotArgument,
     { name: 'TEXT', about: 'the text to search for', completes: 'nothing' },

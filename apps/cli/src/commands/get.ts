@@ -59,7 +59,7 @@ export const get = defineCommand({
   about: 'print the values of keys in a snapshot',
   details: `KEY is an etcd key or a kubectl name, such as deployment/web, configmaps or
 widgets.example.com/one. Values are printed byte for byte. On a terminal, Kubernetes objects are shown as
-YAML.`,
+YAML. The exit code is 5 if an object has unknown fields, or cannot be decoded as requested.`,
   arguments: [
     snapshotArgument,
     { name: 'KEY...', about: 'an etcd key or a kubectl name', completes: 'nothing' },

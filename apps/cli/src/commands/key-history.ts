@@ -35,7 +35,8 @@ export const log = defineCommand({
   about: 'show the history of a key across all snapshots',
   details: `Lists each version with its changes, the newest last. A snapshot also contains the versions
 written since etcd's last compaction. With continuous backup, all versions are listed with their write
-times; otherwise each is dated by the snapshots before and after it.`,
+times; otherwise each is dated by the snapshots before and after it. The exit code is 5 if a snapshot is
+opaque or has lost rows, or if a part of the change log cannot be read.`,
   arguments: [
     {
       name: 'KEY',

@@ -4,6 +4,7 @@ import { type KeyView, viewCluster, viewDataDir, viewFile } from '@etcd-kloset/i
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { type ExitCode, type Invocation } from '../commands/command.ts';
 import { type diffOptions } from '../commands/diff.ts';
+import { PARTIAL_SUCCESS } from '../commands/exit-codes.ts';
 import { UsageError } from '../usage-error.ts';
 import { resolveRestorePoint } from './resolve-restore-point.ts';
 import { buildEtcdConnectionSettings } from './etcd-connection.ts';
@@ -88,9 +89,12 @@ async function withOpenedSides(
       openRemainingSidesAndRun({ view, readWithThaw, snapshot }),
     );
   }
-  const view = await openLiveOrLocalView(invocation, side);
+  const corruptionWarnings: string[] = [];
+  const view = await openLiveOrLocalView(invocation, side, (warning) => corruptionWarnings.push(warning));
+  corruptionWarnings.forEach(invocation.report.warn);
   try {
-    return await openRemainingSidesAndRun({ view, readWithThaw: (_, readData) => readData() });
+    const exitCode = await openRemainingSidesAndRun({ view, readWithThaw: (_, readData) => readData() });
+    return corruptionWarnings.length === 0 ? exitCode : PARTIAL_SUCCESS;
   } finally {
     await view.close();
   }
@@ -99,11 +103,12 @@ async function withOpenedSides(
 async function openLiveOrLocalView(
   invocation: SidesInvocation,
   { kind, name, revision }: Side,
+  onCorruption: (warning: string) => void,
 ): Promise<KeyView> {
-  const { report, signal } = invocation;
+  const { signal } = invocation;
   if (kind === 'live')
     return viewCluster(await buildEtcdConnectionSettings(invocation), { revision, signal });
-  return (kind === 'folder' ? viewDataDir : viewFile)(name, { revision, signal, warn: report.warn });
+  return (kind === 'folder' ? viewDataDir : viewFile)(name, { revision, signal, warn: onCorruption });
 }
 
 const AT_REVISION = /^(.+)@(\d{1,15})$/s;

@@ -1,10 +1,11 @@
 import { type KeyView, viewSnapshot } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { listSnapshotChunks, planThaw, type ThawPlan, type WantedChunks } from '@etcd-kloset/restore';
-import { type Cluster, type KeyRing, type Store, withAccessRecord } from '@etcd-kloset/kloset';
+import { type Cluster, describeLoss, type KeyRing, type Store, withAccessRecord } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { type ExitCode, type Invocation } from '../commands/command.ts';
+import { PARTIAL_SUCCESS } from '../commands/exit-codes.ts';
 import { type inspectOptions } from '../commands/inspect-options.ts';
 import { UsageError } from '../usage-error.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
@@ -82,7 +83,11 @@ interface SnapshotSelection {
 
 type ThawInvocation = Parameters<typeof thawIfNeeded>[1];
 
-/** Must be called within {@link catchColdStorageExit}. */
+/**
+ * Must be called within {@link catchColdStorageExit}.
+ *
+ * @returns the exit code of `work`, or that of a partial success if the snapshot has lost rows
+ */
 export async function withNamedSnapshotView(
   invocation: ThawInvocation & { readonly options: Pick<LookInvocation['options'], 'cluster'> },
   { store, ring, reference, revision }: SnapshotSelection,
@@ -100,9 +105,18 @@ export async function withNamedSnapshotView(
     () => listSnapshotChunks(snapshot, { database: true, attachments: false }),
     () => viewSnapshot(snapshot, { revision, signal }),
   );
+  const { loss } = snapshot;
+  const hasLostRows = loss !== undefined && loss.rows > 0;
+  if (hasLostRows)
+    report.warn(
+      `snapshot ${id} has lost ${describeLoss(loss)}: keys may have an older value or be missing, and deleted keys may reappear`,
+    );
   try {
     const access = { action: 'read', detail: invocation.words[0]!, snapshot: id, revision } as const;
-    return await withAccessRecord(snapshot.cluster, access, report, () => work(view, readWithThaw, snapshot));
+    const exitCode = await withAccessRecord(snapshot.cluster, access, report, () =>
+      work(view, readWithThaw, snapshot),
+    );
+    return hasLostRows ? PARTIAL_SUCCESS : exitCode;
   } finally {
     await view.close();
   }

@@ -25,6 +25,7 @@ export {
   extractReleaseVolumeCommand,
   formatKindAndGroup,
   LAST_APPLIED,
+  listUnknownFieldsMissingFrom,
   type Recreatable,
   toManifest,
   type ManifestOptions,

@@ -23,7 +23,9 @@ export class MessageDecoder {
       const tag = Number(wire.readVarint());
       const field = byNumber.get(tag >>> 3);
       if (field === undefined || field.isOnlyInOlderReleases || !matchesWireType(field, tag & 7)) {
-        this.unknown.add([...this.#path, field?.name ?? `#${tag >>> 3}`].join('.'));
+        // Older releases write fields such as `metadata.clusterName` into every object, even if they are empty.
+        if (field?.isOnlyInOlderReleases !== true || !wire.isAtEmptyValue(tag & 7))
+          this.unknown.add([...this.#path, field?.name ?? `#${tag >>> 3}`].join('.'));
         wire.skip(tag & 7);
         continue;
       }

@@ -80,6 +80,14 @@ describe('decoding a value', () => {
     expect(found?.object).toMatchObject({ metadata: { name: 'web' }, spec: { containers: [{}, {}] } });
   });
 
+  it('reports a field that Kubernetes has removed only if it has a value', () => {
+    const unknownFields = ['', 'prod'].map(
+      (clusterName) =>
+        decodeObject(encodeObject('v1', 'Pod', field(1, field(15, clusterName))))?.unknownFields,
+    );
+    expect(unknownFields).toEqual([[], ['metadata.clusterName']]);
+  });
+
   it('returns undefined for a truncated value or one that is not an object', () => {
     for (let end = 0; end < pod.length; end += 7)
       expect(() => decodeObject(pod.subarray(0, end))).not.toThrow();

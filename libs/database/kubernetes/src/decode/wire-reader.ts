@@ -60,6 +60,11 @@ export class WireReader {
     return this.#bytes.subarray(this.offset - size, this.offset);
   }
 
+  /** Whether the next value is a zero varint, or has the length zero. */
+  isAtEmptyValue(wireType: number): boolean {
+    return (wireType === 0 || wireType === 2) && this.#bytes[this.offset] === 0;
+  }
+
   /** Skips the value of a field with the given wire type. */
   skip(wireType: number): void {
     if (wireType === 0) this.readVarint();

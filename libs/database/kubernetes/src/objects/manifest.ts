@@ -65,6 +65,14 @@ export function toManifest(
   return { manifest: mutableObject as JsonObject, removed: removedFields, remarks };
 }
 
+/** Returns the unknown fields of an object that belong in its manifest. A manifest without `status` needs none of that. */
+export function listUnknownFieldsMissingFrom(
+  manifest: JsonObject,
+  { unknownFields }: { readonly unknownFields: readonly string[] },
+): readonly string[] {
+  return unknownFields.filter((field) => 'status' in manifest || !field.startsWith('status.'));
+}
+
 /** The remark for an object that is too large for client-side `kubectl apply`. */
 export const TOO_LARGE_REMARK =
   'The object is too large for the annotation that a plain kubectl apply writes. Use kubectl create.';

@@ -31,6 +31,8 @@ interface SegmentKeys {
  * snapshots, and the time of each write.
  */
 export class ChangeLogVersions {
+  /** The segments at which a search has stopped. */
+  readonly unreadableSegmentIds = new Set<string>();
   readonly #cluster: Cluster;
   /** By snapshot id. */
   readonly #timelines: ReadonlyMap<string, Timeline>;
@@ -125,7 +127,10 @@ export class ChangeLogVersions {
       signal,
     )) {
       // The revisions after an unreadable segment cannot be replayed.
-      if (chunk === undefined) return;
+      if (chunk === undefined) {
+        this.unreadableSegmentIds.add(segmentOutline.id);
+        return;
+      }
       const chunkContext = { store: ring.store, cluster: clusterId };
       const openedChunk = openChunk(
         chunk,

@@ -3,6 +3,7 @@ import {
   buildFieldManagerPatch,
   decodeObject,
   hasLabels,
+  listUnknownFieldsMissingFrom,
   type JsonObject,
   KubernetesError,
   findRecreatingComponent,
@@ -49,6 +50,8 @@ export interface ExportResult {
   readonly raw: readonly {
     readonly key: string;
     readonly why: string;
+    /** Whether the value is a Kubernetes object, whose manifest is therefore missing. */
+    readonly isObject: boolean;
     /** Set if the value could not be decrypted. */
     readonly error?: KubernetesError | undefined;
   }[];
@@ -103,12 +106,13 @@ export async function exportObjects(
           nodeRestoreCommands.push(...buildNodeCommands(object).map(formatShellCommand));
           return;
         }
-        for (const field of decodedObject.unknownFields) unknownFields.add(`${kind} ${field}`);
         const {
           manifest,
           removed: removedFields,
           remarks,
         } = toManifest(object, { types: servedApiTypes, recreate: resourcesToRecreate });
+        for (const field of listUnknownFieldsMissingFrom(manifest, decodedObject))
+          unknownFields.add(`${kind} ${field}`);
         const notes = [...removedFields.map((field) => `without ${field}`), ...remarks];
         fileCount++;
         await write({
@@ -127,6 +131,7 @@ export async function exportObjects(
         undecodedValueReports.push({
           key: formatKey(keyEntry.latin1Key),
           why: explainUndecodedValue(plaintext),
+          isObject: plaintext instanceof Error || readObjectType(plaintext) !== undefined,
           error,
         });
       }

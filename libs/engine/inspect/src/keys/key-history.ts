@@ -37,8 +37,8 @@ export interface KeyEvent {
 interface KeyHistory {
   /** Oldest first. */
   readonly events: readonly KeyEvent[];
-  /** Ids of opaque snapshots, whose keys cannot be read. */
-  readonly opaque: readonly string[];
+  /** One sentence for each snapshot or part of the change log from which versions may be missing. */
+  readonly omissions: readonly string[];
   readonly readValues: (entries: readonly RowEntry[], take: ValueCallback) => Promise<void>;
 }
 
@@ -78,16 +78,17 @@ export async function readKeyHistory(
       await eventCollector.addSnapshotVersions(state!.versions, state!.summary, laterVersions);
   };
   let lastSnapshotKeyVersions: State | undefined;
-  const opaqueSnapshotIds: string[] = [];
+  const omissions: string[] = [];
   for await (const { summary, snapshotMap, loss: permanentLoss } of readSnapshotRecords({
     cluster,
     summaries,
     signal,
   })) {
     if (summary.encoding !== 'rows') {
-      opaqueSnapshotIds.push(summary.id);
+      omissions.push(`snapshot ${summary.id} is stored as an opaque file`);
       continue;
     }
+    if ((permanentLoss?.rows ?? 0) > 0) omissions.push(`snapshot ${summary.id} has lost rows`);
     const unreadChunks = snapshotMap.rowChunks.filter(({ digest }) => !keyRowsByChunkDigest.has(digest));
     const keyRowsPerUnreadChunk = await mapConcurrently(unreadChunks, SECTIONS_AT_ONCE, async (chunk) => {
       const indexSection = await readChunkIndexSection(abortableCluster(cluster, signal), chunk, signal);
@@ -129,7 +130,8 @@ export async function readKeyHistory(
     lastSnapshotKeyVersions = currentSnapshotKeyVersions;
   }
   await addVersionsAfterLastSnapshot(lastSnapshotKeyVersions);
-  return { events: eventCollector.all, opaque: opaqueSnapshotIds, readValues: readEntryValues };
+  for (const id of changeLog.unreadableSegmentIds) omissions.push(`change-log segment ${id} cannot be read`);
+  return { events: eventCollector.all, omissions, readValues: readEntryValues };
 }
 
 /** Lists all chunks that `readKeyHistory` may read. */

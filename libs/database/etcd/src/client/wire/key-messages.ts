@@ -178,7 +178,14 @@ function encodeWrite(write: KeyWrite): Buffer {
   const { key, value, lease = 0n } = write;
   if (value === undefined) return encodeMessage([[3, encodeMessage([[1, key]])]]);
   return encodeMessage([
-    [2, encodeMessage([[1, key], [2, value], [3, lease]])],
+    [
+      2,
+      encodeMessage([
+        [1, key],
+        [2, value],
+        [3, lease],
+      ]),
+    ],
   ]);
 }
 
