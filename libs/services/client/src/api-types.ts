@@ -10020,7 +10020,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -10300,7 +10300,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -10419,7 +10419,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.frozen`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.frozen`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -10649,7 +10649,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -10976,7 +10976,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -14803,7 +14803,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -14937,7 +14937,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `restore.not-equal`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `restore.not-equal`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -15078,7 +15078,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `look.several-clusters`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`, `look.several-clusters`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -15444,7 +15444,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -15572,7 +15572,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `look.no-object`, `look.masked`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`, `look.no-object`, `look.masked`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -15698,7 +15698,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `look.no-object`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`, `look.no-object`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -15817,7 +15817,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -16088,7 +16088,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -16216,7 +16216,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `restore.not-equal`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `restore.not-equal`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -16870,7 +16870,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -16993,7 +16993,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `look.opaque`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -17693,7 +17693,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `restore.not-equal`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `snapshot.incomplete`, `snapshot.frozen`, `restore.opaque`, `restore.not-equal`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
