@@ -6,7 +6,7 @@ import {
   CHUNKS_QUEUE,
   copiesQueue,
   putsQueue,
-  WEBHOOKS_QUEUE,
+  webhookQueue,
 } from '@etcd-kloset/jobs/internal';
 import { describeWith, provideTool, run } from '@etcd-kloset/testing';
 import { parse, stringify } from 'yaml';
@@ -26,7 +26,7 @@ const JOBS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
     [putsQueue({ kind: 's3', store: 'far-away' })]: 16,
     [copiesQueue({ kind: 's3', store: 'far-away' })]: 32,
   },
-  nobody: { [WEBHOOKS_QUEUE]: 64 },
+  nobody: { [webhookQueue('team')]: 64 },
 };
 
 /** The autoscaling settings of one worker. */

@@ -314,7 +314,7 @@ await describeWith(tools, 'access control of the API:', ([program]) => {
           queues: { name: string }[];
         };
         expect(queues.queues.map(({ name }) => name)).toEqual(
-          expect.arrayContaining(['requests', 'backups.main', 'chunks', 'puts.local.main', 'webhooks']),
+          expect.arrayContaining(['requests', 'backups.main', 'chunks', 'puts.local.main']),
         );
       }
     });

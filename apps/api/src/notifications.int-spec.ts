@@ -8,7 +8,6 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connectRedis, emitEvent, keys, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { putReport, putSegment } from '@etcd-kloset/kloset';
-import { buildDedupKey } from '@etcd-kloset/notify';
 import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
 import { sampleBackupResult } from './spec-support/backup-worker.ts';
 import { call, until } from './spec-support/call.ts';
@@ -77,17 +76,6 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
       { time: new Date(), etcd: { clusterId: 'a1', members: [], alarms: [] } },
     ]);
     await putRecords(store, 'late', [{ time: new Date(Date.now() - 86_400_000) }]);
-    // Release 0.2 has left two alerts open. The problem of one of them is over.
-    await admin.client.hset(
-      keys.webhookState(admin.prefix, 'blue', 'problems'),
-      'cluster.overdue/main/late',
-      'x',
-    );
-    await admin.client.hset(
-      keys.webhookState(admin.prefix, 'blue', 'problems'),
-      'backup.failed/main/late',
-      'y',
-    );
     api = await start();
   });
   beforeEach(() => statuses.clear());
@@ -123,15 +111,12 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
     expect(await take('beat-all', 0, '/fail')).toEqual([]);
   });
 
-  it('take over the open alerts of the previous release', async () => {
-    const resolution = (alert: string) => ({
-      event_action: 'resolve',
-      dedup_key: buildDedupKey('/etcd-kloset', alert),
-    });
-    const pages = async () => (await take('blue', 1)).map((body) => JSON.parse(body) as unknown);
-    expect(await pages()).toMatchObject([resolution('backup.failed/main/late')]);
+  it('get the resolution of an incident', async () => {
+    const [trigger] = await take('blue', 1);
     await putRecords(store, 'late', [{ time: new Date() }]);
-    expect(await pages()).toMatchObject([resolution('cluster.overdue/main/late')]);
+    expect((await take('blue', 1)).map((body) => JSON.parse(body) as unknown)).toMatchObject([
+      { event_action: 'resolve', dedup_key: field('dedup_key')(trigger!) },
+    ]);
   });
 
   it('get an incident once, whether Redis is emptied, the API restarts, or both', async () => {

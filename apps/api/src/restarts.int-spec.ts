@@ -105,7 +105,7 @@ await describeWith(requireRedis(), 'an API with a job history', (program) => {
     store.remove();
   });
 
-  it("lists a cluster's jobs without loading those of other clusters, also those from before an upgrade", async () => {
+  it("lists a cluster's jobs without loading those of other clusters", async () => {
     const ids = [await backUp('quiet'), await backUp('quiet')].reverse();
     await backUp('busy');
     const listTwoPages = async (): Promise<void> => {
@@ -118,11 +118,6 @@ await describeWith(requireRedis(), 'an API with a job history', (program) => {
       expect(first.items.map(({ id }) => id)).toEqual(ids);
       expect(second.items).toMatchObject([{ cluster: 'quiet', state: 'committed' }]);
     };
-    await api.close();
-    await redis.client.del(await redis.client.keys(keys.schedule(redis.prefix, 'jobs/*')));
-    api = await start();
-    await listTwoPages();
-    await until(() => redis.client.exists(keys.schedule(redis.prefix, 'jobs/backups.main')), Boolean);
     expect((await listLoadedJobs(listTwoPages)).size).toBe(3);
   });
 
@@ -145,7 +140,7 @@ await describeWith(requireRedis(), 'an API with a job history', (program) => {
     );
     await api.close();
 
-    // Release 0.5 leaves the failure in Redis, and Redis can lose its last writes.
+    // Redis can lose its last writes.
     await recordFailedBackup(redis, 'main', failure);
     await redis.client.del(keys.arrivals(redis.prefix, 'main'));
     for (const [index, key] of readingKeys.entries()) await redis.client.set(key, oldReadings[index]!);

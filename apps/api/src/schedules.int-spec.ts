@@ -1,4 +1,4 @@
-import { emitEvent, keys, openQueue, readRequestState, writeRequestState } from '@etcd-kloset/jobs/internal';
+import { emitEvent, keys, readRequestState, writeRequestState } from '@etcd-kloset/jobs/internal';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { findLastDueTime, GRACE_MS } from '@etcd-kloset/tasks';
 import { buildScheduledRequestId } from './schedules/start-due-backups.ts';
@@ -10,8 +10,6 @@ const at = { store: 'main', endpoints: ['127.0.0.1:1'] };
 /** Half an hour from now, so that the schedule does not fire during the tests. */
 const minute = (new Date().getUTCMinutes() + 30) % 60;
 const hourly = { cron: `${minute} * * * *`, timeZone: 'Europe/Berlin' };
-/** The request id that the first release put into scheduled jobs. */
-const TICK_REQUEST = '00000000-0000-4000-8000-000000000000';
 
 await describeWith(requireRedis(), 'backup schedules', (program) => {
   let redis: RedisServer;
@@ -77,21 +75,6 @@ await describeWith(requireRedis(), 'backup schedules', (program) => {
     });
   };
 
-  it('remove the job schedulers of earlier versions', async () => {
-    const queue = openQueue(api.boot.redis, 'requests');
-    const data = { version: 1, request: TICK_REQUEST, cluster: 'fixed', trigger: 'schedule' } as const;
-    const template = { name: 'request', data } as const;
-    await queue.upsertJobScheduler('schedule.0123', { pattern: hourly.cron, tz: hourly.timeZone }, template);
-    // A change wakes the scheduler on both replicas.
-    await put('older', hourly);
-    await until(
-      () => queue.getJobSchedulersCount(),
-      (count) => count === 0,
-    );
-    expect(await queue.getDelayedCount()).toBe(0);
-    await queue.close();
-  });
-
   it('are shown with their next times, jitter included', async () => {
     await put('shown', { ...hourly, jitterSeconds: 600 });
     const query = { cluster: 'shown' };
@@ -141,27 +124,24 @@ await describeWith(requireRedis(), 'backup schedules', (program) => {
     expect(asked.body).toMatchObject({ joined: true, job: { id: request, state: 'queued' } });
   });
 
-  it('report a late legacy job as missed, and skip the jitter', async () => {
+  it('skip the jitter of a missed backup', async () => {
     await put('late', { ...hourly, jitterSeconds: 86_400 });
-    const due = new Date(Date.now() - 2 * GRACE_MS);
-    const queue = openQueue(api.boot.redis, 'requests');
-    const data = { version: 1, request: TICK_REQUEST, cluster: 'late', trigger: 'schedule' } as const;
-    // A job that the legacy scheduler queued before an outage.
-    await queue.add('request', data, { prevMillis: due.getTime() });
+    const due = findLastDueTime(hourly, new Date(Date.now() - GRACE_MS));
     const request = buildScheduledRequestId('late', due);
-    await until(
+    await lookSince(
+      'late',
+      due,
       () => readRequestState(api.boot.redis, request),
       (state) => state?.state === 'accepted',
     );
     const job = (await call(api, 'readJob', 200, { params: { job: request } })).body;
     expect(job).toMatchObject({ cluster: 'late', state: 'queued', trigger: 'catch-up' });
     expect(await missed('late')).toMatchObject([{ due: due.toISOString() }]);
-    await queue.close();
   });
 
-  it('do not report a punctual job as missed when it is processed again', async () => {
+  it('do not report a punctual backup as missed when its time is handled again', async () => {
     await put('again', hourly);
-    const due = new Date(Date.now() - 2 * GRACE_MS);
+    const due = findLastDueTime(hourly, new Date(Date.now() - GRACE_MS));
     const request = buildScheduledRequestId('again', due);
     const { redis } = api.boot;
     await writeRequestState(redis, {
@@ -173,15 +153,13 @@ await describeWith(requireRedis(), 'backup schedules', (program) => {
       backup: request,
       joined: false,
     });
-    const queue = openQueue(redis, 'requests');
-    const data = { version: 1, request: TICK_REQUEST, cluster: 'again', trigger: 'schedule' } as const;
-    const job = await queue.add('request', data, { prevMillis: due.getTime() });
-    await until(
-      () => job.getState(),
-      (state) => state === 'completed',
+    await lookSince(
+      'again',
+      due,
+      () => redis.client.hget(keys.schedule(redis.prefix, 'since/again'), 'repetitions'),
+      (repetitions) => repetitions !== null,
     );
     expect(await missed('again')).toEqual([]);
-    await queue.close();
   });
 
   it('start fresh for a cluster that reuses the name of a removed one', async () => {

@@ -19,7 +19,6 @@ import {
   verifyWebhook,
   webhookJobId,
   webhookQueue,
-  WEBHOOKS_QUEUE,
 } from '@etcd-kloset/jobs/internal';
 import { type Boot, createHealthRegistry } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
@@ -240,59 +239,6 @@ await describeWith(requireRedis(), 'webhooks', (program) => {
       cursor = body.next;
     } while (cursor !== undefined);
     expect(retried).toEqual(letters);
-  });
-
-  it('get the events from the legacy shared queue, and unknown webhooks are left to newer replicas', async () => {
-    const { redis: handle } = api.boot;
-    const [shared, newer] = [openQueue(handle, WEBHOOKS_QUEUE), openQueue(handle, webhookQueue('newer'))];
-    const event = makeEvent('store.reachable', { store: 'left' });
-    for (const webhook of ['refuses', 'newer']) await queueWebhook(shared, webhook, event);
-    await until(
-      () => of('/refuses'),
-      (all) => all.some(({ body }) => body.includes(event.id)),
-    );
-    const job = await until(
-      () => newer.getJob(webhookJobId('newer', event.id)),
-      (found) => found !== undefined,
-    );
-    expect(await job!.getState()).toBe('waiting');
-    expect(await shared.getJobCounts('waiting', 'active', 'delayed', 'failed')).toEqual({
-      waiting: 0,
-      active: 0,
-      delayed: 0,
-      failed: 0,
-    });
-    await Promise.all([shared.close(), newer.close()]);
-  });
-
-  it('get retried dead letters from the legacy shared queue', async () => {
-    const { redis: handle } = api.boot;
-    const event = makeEvent('store.reachable', { store: 'long-dead' });
-    const id = webhookJobId('refuses', event.id);
-    const shared = openQueue(handle, WEBHOOKS_QUEUE);
-    // Create the dead letter as an earlier version would.
-    await queueWebhook(shared, 'refuses', event);
-    await until(
-      () => shared.getJobState(id),
-      (state) => state === 'completed',
-    );
-    await handle.client
-      .multi()
-      .zrem(shared.toKey('completed'), id)
-      .zadd(shared.toKey('failed'), 1, id)
-      .exec();
-    const own = openQueue(handle, webhookQueue('refuses'));
-    await until(
-      () => own.remove(id),
-      (removed) => removed === 1,
-    );
-    received.length = 0;
-    await call(api, 'retryDeadLetter', 202, { params: { letter: id } });
-    await until(
-      () => of('/refuses'),
-      (all) => all.some(({ body }) => body.includes(event.id)),
-    );
-    await Promise.all([shared.close(), own.close()]);
   });
 
   it('have a worker and its connection only while they have work', async () => {

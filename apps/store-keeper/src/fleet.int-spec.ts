@@ -40,6 +40,7 @@ import {
 import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
 import { DAY_MS, HOUR_MS, MINUTE_MS, pollUntil } from '@etcd-kloset/timing';
+import { MaintenanceScheduler } from './maintenance-scheduler.ts';
 import { MaintenanceProcessor } from './maintenance.processor.ts';
 
 const keyFile = path.join(temporaryFolder(), 'maintenance.key');
@@ -140,6 +141,7 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
     });
     const log = createLogger({ service: 'store-keeper', level: 'error', destination: { write: () => true } });
     const boot = await createServiceInfrastructure({ service: 'store-keeper', config, log });
+    jest.spyOn(MaintenanceScheduler.prototype, 'advance');
     const processor = new MaintenanceProcessor(boot);
     workers.push({ boot, processor });
     processor.onApplicationBootstrap();
@@ -157,7 +159,7 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
   }
 
   /** Adds a job for the whole store, as the API and other programs do. @returns the finished job */
-  async function runStoreJob(data: Pick<MaintenanceJob, 'task' | 'onlyDue'>, id: string = data.task) {
+  async function runStoreJob(data: Pick<MaintenanceJob, 'task'>, id: string = data.task) {
     const queue = openQueue(getRedis(), maintenanceQueue('main'));
     await addUniqueJob(queue, id, { version: 1, store: 'main', ...data });
     const job = await waitFor(async () => {
@@ -175,10 +177,17 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
     );
   }
 
-  /** Moves the clock, wakes the schedule with the job of an older release, and waits until nothing is due. */
+  /** Runs a round of the schedule without waiting for the worker's interval. */
+  async function wakeSchedule(): Promise<void> {
+    const scheduler = jest.mocked(MaintenanceScheduler.prototype.advance).mock.contexts.at(-1) as MaintenanceScheduler;
+    await scheduler.survey();
+    await scheduler.advance();
+  }
+
+  /** Moves the clock, and waits until nothing is due. */
   async function advance(ms: number): Promise<void> {
     mock.timers.tick(ms);
-    await runStoreJob({ task: 'prune', onlyDue: true });
+    await wakeSchedule();
     const queue = openQueue(getRedis(), clusterTasksQueue('main'));
     await waitFor(async () => {
       const timesMs = [...(await readNextTimesMs('prune')), ...(await readNextTimesMs('check'))];
@@ -302,7 +311,7 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
     expect(await listEvents('store.checked')).toEqual([]);
 
     mock.timers.tick(2 * DAY_MS);
-    await runStoreJob({ task: 'check', onlyDue: true });
+    await wakeSchedule();
     const failure = await waitFor(async () => (await lastRuns(getRedis(), 'main')).failed.check);
     expect(failure.error).toMatchObject({
       code: 'job.overdue',

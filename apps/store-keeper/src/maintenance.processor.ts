@@ -113,7 +113,7 @@ export class MaintenanceProcessor extends QueueProcessor {
     served: ServedStore,
     signal: AbortSignal,
   ): Promise<unknown> {
-    const { store, task, order, requestedBy, onlyDue } = job.data;
+    const { store, task, order, requestedBy } = job.data;
     const request = `${job.id!} ${job.timestamp}`;
     const isOrder = task !== 'prune' && task !== 'check' && task !== 'locks';
     try {
@@ -126,7 +126,7 @@ export class MaintenanceProcessor extends QueueProcessor {
         await recordOutageAndGetDeadline(job, this.boot.config.limits.storeOutage),
       );
     }
-    if (!isOrder && onlyDue !== true) return this.#runForAllClusters(store, task, request, served, signal);
+    if (!isOrder) return this.#runForAllClusters(store, task, request, served, signal);
     // Accepting a cluster's snapshots resumes retention, so prune now instead of at the next scheduled time.
     if (task === 'accept')
       await new MaintenanceRound(this.boot.redis, store, 'prune').requestOne(request, order!.folder);

@@ -18,7 +18,7 @@ import { type Job } from 'bullmq';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { shareFinishedJobs } from '../queues/share-finished-jobs.ts';
 import { ClusterBackupQueue, isScheduled, startUnblockedBackups } from './cluster-backup-queue.ts';
-import { addClusterJob, addEarlierJobs } from './cluster-jobs.ts';
+import { addClusterJob } from './cluster-jobs.ts';
 
 const POLL_INTERVAL_MS = 60_000;
 /** Tolerance for the clocks of workers, which record when a job finished. */
@@ -46,7 +46,6 @@ export function startBackupFinalizer(queues: Queues, context: FinalizeContext): 
       for (const [store, queue] of queues.backups) {
         signal.throwIfAborted();
         await startUnblockedBackups(redis, queue);
-        await addEarlierJobs(redis, queue, signal);
         await finalizeMissedBackups(redis, store, queue, context);
       }
     },
@@ -69,7 +68,7 @@ async function finalizeUnlessFinalized(
   for (let offset = 0; offset < backupIds.length; offset += BATCH) {
     const batch = backupIds.slice(offset, offset + BATCH);
     const markers = await orRedisError(redis.client.mget(batch.map((id) => buildMarkerKey(redis, id))));
-    for (const id of batch.filter((_, index) => markers[index] !== FINALIZED)) {
+    for (const id of batch.filter((_, index) => markers[index] === null)) {
       try {
         const foundJob = await jobWithState(queue, id);
         // A failed attempt that will be retried does not finish the backup.
@@ -111,8 +110,6 @@ async function finalizeMissedBackups(
  * metrics.
  */
 const MARKER_MS = 8 * 24 * 3600 * 1000;
-/** Release 0.5 writes another value, and does not add the job to those of its cluster. */
-const FINALIZED = '2';
 
 interface FinalizeContext {
   readonly redis: RedisHandle;
@@ -192,7 +189,7 @@ function logAndCountFailed(
 
 /** @returns true for exactly one replica, so that each backup is counted once */
 async function markFinalized(redis: RedisHandle, backupId: string): Promise<boolean> {
-  const earlierMarker = redis.client.set(buildMarkerKey(redis, backupId), FINALIZED, 'PX', MARKER_MS, 'GET');
+  const earlierMarker = redis.client.set(buildMarkerKey(redis, backupId), '1', 'PX', MARKER_MS, 'GET');
   return (await orRedisError(earlierMarker)) === null;
 }
 

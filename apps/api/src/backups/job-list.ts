@@ -104,17 +104,16 @@ async function describeJobIfMatching(
   return describeJob(redis, { job, queue }, state);
 }
 
-/** Returns the jobs of one cluster in batches, or undefined if they are not known separately. */
+/** Returns the jobs of one cluster in batches. */
 async function listClusterJobs(
   redis: RedisHandle,
   queues: readonly BackupsQueue[],
   cluster: string,
   after: Position | undefined,
-): Promise<ListedJob[][] | undefined> {
+): Promise<ListedJob[][]> {
   const jobs: ListedJob[] = [];
   for (const queue of queues) {
     const ids = await listClusterJobIds(redis, queue, cluster);
-    if (ids === undefined) return undefined;
     if (ids.length > 0) jobs.push(...(await locateJobs(redis, queue, ids)));
   }
   const selectPart = (part: Position['part']): ListedJob[] =>

@@ -43,8 +43,6 @@ import { REDIS } from '../redis/redis-monitor.ts';
 
 /** An older snapshot is no news. Redis remembers the ids of events for longer. */
 const MAX_AGE_MS = 24 * 3_600_000;
-/** A snapshot that arrives this shortly before an upgrade may not have been announced. Workers' reports last longer. */
-const UPGRADE_MS = 2 * 60_000;
 
 export interface Round {
   readonly list: ProblemList;
@@ -73,8 +71,6 @@ export class DerivedEventsService {
     // The results from before the first start are not announced, and neither are those that an emptied Redis has announced.
     const startMs = this.#handled.size === 0 ? this.#startedAtMs : Date.now();
     const sinceMs = Math.max(await this.#readOrRecordTime('events-since', startMs), Date.now() - MAX_AGE_MS);
-    // The snapshots of release 0.5 name no job, and its API has announced those that no worker had taken.
-    const foundSinceMs = Math.max(sinceMs, await this.#readOrRecordTime('found-since', startMs - UPGRADE_MS));
     const homeStores = new Map(clusters.map(({ name, store }) => [name, store]));
     for (const store of this.boot.stores.names)
       await mapWithYields(this.storeIndex.listClusters(store) ?? [], async ({ name }) => {
@@ -82,7 +78,6 @@ export class DerivedEventsService {
         await this.#emitClusterResults(
           { store, cluster: name },
           sinceMs,
-          foundSinceMs,
           homeStores.get(name) === store,
         );
       });
@@ -151,7 +146,6 @@ export class DerivedEventsService {
   async #emitClusterResults(
     place: Place,
     sinceMs: number,
-    foundSinceMs: number,
     isHome: boolean,
   ): Promise<void> {
     const { store, cluster } = place;
@@ -182,7 +176,7 @@ export class DerivedEventsService {
     }
     // S3 has timestamps in whole seconds.
     const recent = [...reading.snapshots.newest.values()].filter(
-      ({ arrivedAt }) => +arrivedAt + (+arrivedAt % 1000 === 0 ? 999 : 0) >= foundSinceMs,
+      ({ arrivedAt }) => +arrivedAt + (+arrivedAt % 1000 === 0 ? 999 : 0) >= sinceMs,
     );
     const found = await this.#selectForeignSnapshots(
       place,

@@ -44,12 +44,7 @@ export class MaintenanceService {
     const activeNames = new Set(this.clusterAccess.listLastKnown().map(({ name }) => name));
     for (const { name } of this.inventory.listInStore(store))
       if (activeNames.has(name)) noteUsedBackup({ cluster: name, store });
-    await this.redisMonitor.runIfAvailable(async () => {
-      if (await addUniqueJob(queue, task, data)) return;
-      // A scheduled job that is waiting would skip the clusters for which the task is not due.
-      const job = await queue.getJob(task);
-      if (job?.data.onlyDue === true) await job.updateData(data);
-    });
+    await this.redisMonitor.runIfAvailable(() => addUniqueJob(queue, task, data));
     return this.readStatus(store);
   }
 

@@ -14,7 +14,6 @@ import {
   STORE_TASKS,
   THAWS_QUEUE,
   webhookQueue,
-  WEBHOOKS_QUEUE,
 } from '@etcd-kloset/jobs/internal';
 import { type ClusterReading, toMaintenanceEvidence } from '@etcd-kloset/health';
 import { type Boot } from '@etcd-kloset/platform';
@@ -62,7 +61,6 @@ export function registerStoreAndQueueGauges(
     REQUESTS_QUEUE,
     CHUNKS_QUEUE,
     THAWS_QUEUE,
-    WEBHOOKS_QUEUE,
     ...config.webhooks.map(({ name }) => webhookQueue(name)),
     ...new Set(
       listReplications(config).map(({ to: store }) =>

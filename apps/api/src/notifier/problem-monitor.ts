@@ -12,7 +12,6 @@ import {
 import { unlessAborted } from '@etcd-kloset/timing';
 import { prepareCommandAccess } from './command-access.ts';
 import { DeliveryLog } from './delivery-log.ts';
-import { tryImportLegacyAlerts } from './legacy-incidents.ts';
 import { computeOutageGraceMs, NotifierElection, type RedisEvidence } from './notifier-election.ts';
 import { reportEventsLostWithRedis } from './reported-problems.ts';
 import { SharedState } from './shared-state.ts';
@@ -126,10 +125,7 @@ export class ProblemMonitor {
       isFleet: true,
       findAccess,
     };
-    if (
-      !this.#election.isLeader ||
-      (isRedisUsable && !(await tryImportLegacyAlerts(fastRedis, this.state, notificationRound)))
-    ) {
+    if (!this.#election.isLeader) {
       this.state.setProblemListInMemory(situation.problemList);
       return;
     }

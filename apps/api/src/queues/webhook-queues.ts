@@ -2,7 +2,7 @@ import {
   type JobQueue,
   type OpenQueueOptions,
   type RedisHandle,
-  WEBHOOKS_QUEUE,
+  type WebhookQueue,
   keys,
   openQueue,
   orRedisError,
@@ -10,14 +10,12 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { type Boot } from '@etcd-kloset/platform';
 
-export type WebhookJobQueue = JobQueue<typeof WEBHOOKS_QUEUE>;
+export type WebhookJobQueue = JobQueue<WebhookQueue>;
 
 /** The queues of webhooks, each opened when it is first needed. */
 export interface WebhookQueues {
   getOrOpen(webhook: string): WebhookJobQueue;
-  /** The queue that earlier versions used for all webhooks. An older replica may still add to it. */
-  readonly shared: WebhookJobQueue;
-  /** The queues of the configured webhooks, and the shared queue. */
+  /** The queues of the configured webhooks. */
   readonly configured: readonly WebhookJobQueue[];
   /** Returns all webhook queues, including those of webhooks that only other replicas know or that were removed recently. */
   openAll(): Promise<WebhookJobQueue[]>;
@@ -30,7 +28,6 @@ export function openWebhookQueues(
   options: OpenQueueOptions,
 ): WebhookQueues {
   const queueByWebhook = new Map<string, WebhookJobQueue>();
-  const legacySharedQueue = openQueue(redis, WEBHOOKS_QUEUE, options);
   const getOrOpenQueue = (webhook: string): WebhookJobQueue => {
     const queue = queueByWebhook.get(webhook) ?? openQueue(redis, webhookQueue(webhook), options);
     queueByWebhook.set(webhook, queue);
@@ -38,19 +35,18 @@ export function openWebhookQueues(
   };
   return {
     getOrOpen: getOrOpenQueue,
-    shared: legacySharedQueue,
     get configured() {
-      return [legacySharedQueue, ...config.webhooks.map(({ name }) => getOrOpenQueue(name))];
+      return config.webhooks.map(({ name }) => getOrOpenQueue(name));
     },
     async openAll() {
       const webhookNamesInRedis = await orRedisError(
         redis.client.zrange(keys.webhooks(redis.prefix), '0', '-1'),
       );
       const webhookNames = new Set([...config.webhooks.map(({ name }) => name), ...webhookNamesInRedis]);
-      return [legacySharedQueue, ...Array.from(webhookNames, getOrOpenQueue)];
+      return Array.from(webhookNames, getOrOpenQueue);
     },
     async close() {
-      await Promise.all([legacySharedQueue, ...queueByWebhook.values()].map((queue) => queue.close()));
+      await Promise.all(Array.from(queueByWebhook.values(), (queue) => queue.close()));
     },
   };
 }

@@ -6,7 +6,7 @@ import {
   type RequestJob,
   REQUESTS_QUEUE,
 } from '@etcd-kloset/jobs/internal';
-import { type Boot, PlatformError, type RegisteredCluster, getActiveSchedule } from '@etcd-kloset/platform';
+import { type Boot, PlatformError, type RegisteredCluster } from '@etcd-kloset/platform';
 import { type Job, type Worker } from 'bullmq';
 import { ApiError } from '../api-error.ts';
 import {
@@ -15,7 +15,6 @@ import {
   withoutMarkers,
 } from '../backups/assign-request-to-backup.ts';
 import { type Queues, startWorker } from '../queues/queues.ts';
-import { getLegacyDueTime, startScheduledBackup } from '../schedules/start-due-backups.ts';
 import { refuseRequest } from './refuse-request.ts';
 
 type FindCluster = (name: string) => Promise<RegisteredCluster | undefined>;
@@ -28,7 +27,7 @@ export function startRequestWorker(
   findCluster: FindCluster,
 ): Worker {
   const { worker } = startWorker(boot, redis, REQUESTS_QUEUE, (job: RequestsJob) =>
-    processRequest(boot, redis, queues, findCluster, job),
+    processRequest(redis, queues, findCluster, job),
   );
   worker.on('failed', (job) => {
     // A job without `finishedOn` is tried again.
@@ -43,29 +42,23 @@ export function startRequestWorker(
   return worker as Worker;
 }
 
-type Outcome = Dispatched | 'refused' | 'skipped';
+type Outcome = Dispatched | 'refused';
 type RequestsJob = Job<RequestJob, Outcome>;
 
 /** Processes one request. A refused request completes its job, and is reported by an event. */
 async function processRequest(
-  boot: Boot,
   redis: RedisHandle,
   queues: Queues,
   findCluster: FindCluster,
   job: RequestsJob,
 ): Promise<Outcome> {
   const request = job.data;
-  // Only an older API version queues scheduled jobs here. Current schedules are handled by `runScheduler`.
-  const legacyScheduleDueTime = getLegacyDueTime(job);
   const cluster = await findCluster(request.cluster);
   const backupQueue = cluster === undefined ? undefined : queues.backups.get(cluster.store);
   if (cluster === undefined || backupQueue === undefined) {
-    // The cluster was removed after its scheduled job was queued.
-    if (legacyScheduleDueTime !== undefined) return 'skipped';
     await refuseRequest(redis, job, toJobFailure(unknownClusterError(request.cluster)));
     return 'refused';
   }
-  if (legacyScheduleDueTime === undefined) {
     const checkedRequest = (await isFollowerRequest(redis, request.request))
       ? request
       : withoutMarkers(request);
@@ -76,16 +69,6 @@ async function processRequest(
         return 'refused' as const;
       },
     );
-  }
-  const schedule = getActiveSchedule(cluster);
-  if (schedule === undefined) return 'skipped';
-  return startScheduledBackup(
-    { redis, metrics: boot.metrics },
-    backupQueue,
-    { ...cluster, schedule },
-    legacyScheduleDueTime,
-    new Date(),
-  );
 }
 
 function unknownClusterError(name: string): PlatformError {

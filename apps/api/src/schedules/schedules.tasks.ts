@@ -10,7 +10,7 @@ import { startClusterEventLoop } from '../event-hub/start-cluster-event-loop.ts'
 import { ProblemMonitor } from '../notifier/problem-monitor.ts';
 import { BACKGROUND_QUEUES, type Queues } from '../queues/queues.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { type SchedulerContext, removeLegacySchedulers, startDueBackups } from './start-due-backups.ts';
+import { type SchedulerContext, startDueBackups } from './start-due-backups.ts';
 
 const CLUSTERS_AT_ONCE = 8;
 /** How long one round may wait for a store in all. The next round asks about the remaining clusters. */
@@ -40,7 +40,6 @@ export class ScheduleTasks extends BackgroundService {
       signal: AbortSignal,
     ): Promise<void> => {
       const startedAt = new Date();
-      await removeLegacySchedulers(queues.requests);
       const context = { redis, queues, metrics, firstSeen, askStore: this.#createStoreReader(signal) };
       const errors: unknown[] = [];
       let nextDueAtMs = wakeAtMs;

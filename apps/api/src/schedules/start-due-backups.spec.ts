@@ -1,6 +1,6 @@
 import { uuid } from '@etcd-kloset/jobs/internal';
 import { computeJitterDelayMs } from './due-times.ts';
-import { getLegacyDueTime, buildScheduledRequestId } from './start-due-backups.ts';
+import { buildScheduledRequestId } from './start-due-backups.ts';
 
 describe('the jitter of a cluster', () => {
   const delays = Array.from({ length: 300 }, (_, number) =>
@@ -33,15 +33,5 @@ describe('a due time', () => {
       buildScheduledRequestId('other', due),
     ];
     expect(new Set([request, ...others]).size).toBe(3);
-  });
-
-  it('is read only from jobs of the legacy scheduler', () => {
-    const request = '00000000-0000-4000-8000-000000000000';
-    const data = { version: 1, request, cluster: 'prod', trigger: 'schedule' } as const;
-    const opts = { prevMillis: due.getTime() } as object;
-    expect(getLegacyDueTime({ data, opts })).toEqual(due);
-    expect(getLegacyDueTime({ data: { ...data, request: crypto.randomUUID() }, opts })).toBeUndefined();
-    expect(getLegacyDueTime({ data: { ...data, trigger: 'queue' }, opts })).toBeUndefined();
-    expect(getLegacyDueTime({ data, opts: {} })).toBeUndefined();
   });
 });

@@ -9,7 +9,6 @@ import {
   orRedisError,
   readRequestState,
   type RedisHandle,
-  type RequestJob,
 } from '@etcd-kloset/jobs/internal';
 import {
   type Boot,
@@ -20,7 +19,6 @@ import {
 } from '@etcd-kloset/platform';
 import { isMissed, listDueSnapshots } from '@etcd-kloset/tasks';
 import { MINUTE_MS } from '@etcd-kloset/timing';
-import { type Job } from 'bullmq';
 import { assignRequestToBackup, type Dispatched } from '../backups/assign-request-to-backup.ts';
 import { type BackupsQueue, type Queues } from '../queues/queues.ts';
 import { computeJitterDelayMs } from './due-times.ts';
@@ -157,7 +155,7 @@ function callsForRepetition(event: CloudEvent, repetitions: number): boolean {
  * Starts the backup for one due time, at most once. A late backup emits `schedule.missed` and skips its
  * jitter.
  */
-export async function startScheduledBackup(
+async function startScheduledBackup(
   { redis, metrics }: Pick<SchedulerContext, 'redis' | 'metrics'>,
   queue: BackupsQueue,
   cluster: ScheduledCluster,
@@ -212,23 +210,6 @@ async function saveScheduleState(
 
 function scheduleStateKey({ prefix }: Pick<RedisHandle, 'prefix'>, name: string): string {
   return keys.schedule(prefix, `since/${name}`);
-}
-
-/** The placeholder request id in jobs from BullMQ's job schedulers, which earlier API versions used. */
-const TICK_REQUEST = '00000000-0000-4000-8000-000000000000';
-
-/** The due time of a job that an earlier API version scheduled, or undefined for any other job. */
-export function getLegacyDueTime({ data, opts }: Pick<Job<RequestJob>, 'data' | 'opts'>): Date | undefined {
-  const { prevMillis } = opts as { readonly prevMillis?: number };
-  const isLegacyScheduledJob = data.trigger === 'schedule' && data.request === TICK_REQUEST;
-  return isLegacyScheduledJob && prevMillis !== undefined ? new Date(prevMillis) : undefined;
-}
-
-/** Removes the job schedulers of earlier API versions, which would keep firing for outdated schedules. */
-export async function removeLegacySchedulers(requests: Queues['requests']): Promise<void> {
-  const schedulers = await orRedisError(requests.getJobSchedulers(0, -1, true));
-  for (const { key } of schedulers)
-    if (key.startsWith('schedule.')) await orRedisError(requests.removeJobScheduler(key));
 }
 
 /** The request id for a cluster's due time. */

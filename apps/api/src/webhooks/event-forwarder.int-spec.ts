@@ -141,7 +141,7 @@ await describeWith(requireRedis(), 'the forwarding of events', (program) => {
     );
   });
 
-  it('continues where the consumer group of release 0.6 has stopped, with the event that it had not acknowledged', async () => {
+  it('starts a new webhook at the first event that no API has acknowledged', async () => {
     const stream = keys.events(redis.prefix);
     await emit('forwarded');
     await redis.client.xgroup('CREATE', stream, 'webhooks', '$');

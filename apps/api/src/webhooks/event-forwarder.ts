@@ -31,7 +31,7 @@ import { type WebhookQueues } from '../queues/webhook-queues.ts';
 import { configureQueueRateLimit } from './queue-upkeep.ts';
 import { applyClusterSelector, listRoutes, refreshLabels, wantsEvent } from './webhook-routes.ts';
 
-/** The consumer group that turns failure events into problems. Releases up to 0.6 also forward to webhooks in it. */
+/** The consumer group that turns failure events into problems. */
 const GROUP = 'webhooks';
 const CLAIM_INTERVAL_MS = 2000;
 const RELEASE_TIMEOUT_MS = 1000;

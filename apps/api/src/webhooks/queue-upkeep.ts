@@ -29,9 +29,7 @@ export async function configureQueueRateLimit(
 export async function requeueDeadLetter(webhooks: WebhookQueues, id: string): Promise<void> {
   const queueName = webhookQueue(id.slice(0, id.lastIndexOf('.')));
   const queue = (await webhooks.openAll()).find(({ name }) => name === queueName);
-  // A dead letter from an earlier version is in the shared queue.
-  const isFailedInOwnQueue = queue !== undefined && (await orRedisError(queue.getJobState(id))) === 'failed';
-  await retryDeadLetter(isFailedInOwnQueue ? queue : webhooks.shared, id);
+  await retryDeadLetter(queue, id);
 }
 
 /**

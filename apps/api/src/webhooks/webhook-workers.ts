@@ -5,14 +5,12 @@ import {
   toJobFailure,
   type JobProcessor,
   JobsError,
-  keys,
   queuesWithWork,
-  queueWebhook,
   RECEIVER_OUTAGE_MS,
   type RedisHandle,
   type WebhookJob,
   webhookQueue,
-  WEBHOOKS_QUEUE,
+  type WebhookQueue,
 } from '@etcd-kloset/jobs/internal';
 import {
   type Background,
@@ -38,8 +36,7 @@ interface WebhookWorkers extends Background {
   wake(webhook: string): void;
 }
 
-type Name = typeof WEBHOOKS_QUEUE;
-type Processor = JobProcessor<Name, unknown>;
+type Processor = JobProcessor<WebhookQueue, unknown>;
 
 interface OpenWorker {
   readonly worker: Worker;
@@ -59,24 +56,17 @@ export function startWebhookWorkers(
   idleMs = IDLE_MS,
 ): WebhookWorkers {
   const { config, log } = boot;
-  /** Built from the current configuration, which can be reloaded. */
-  const buildProcessors = (): Map<string, Processor> =>
-    new Map([
-      [WEBHOOKS_QUEUE, createLegacyQueueProcessor(redis, queues)],
-      ...config.webhooks.map(({ name }): [string, Processor] => [
-        webhookQueue(name),
-        createDeliveryProcessor(name, config, redis, queues),
-      ]),
-    ]);
-  const workerByQueueName = new Map<string, OpenWorker>();
+  const workerByQueueName = new Map<WebhookQueue, OpenWorker>();
   const drainPromises = new Set<Promise<void>>();
   let isStopped = false;
 
-  function startQueueWorker(queue: string): void {
+  function startQueueWorker(queue: WebhookQueue): void {
     if (isStopped || workerByQueueName.has(queue)) return;
-    const processor = buildProcessors().get(queue);
-    if (processor === undefined) return;
-    const { worker, removeLivenessCheck } = startWorker(boot, redis, queue as Name, processor);
+    // The configuration can be reloaded.
+    const webhook = config.webhooks.find(({ name }) => webhookQueue(name) === queue);
+    if (webhook === undefined) return;
+    const processor = createDeliveryProcessor(webhook.name, config, redis, queues);
+    const { worker, removeLivenessCheck } = startWorker(boot, redis, queue, processor);
     worker.on('failed', (job, error) => {
       // A job without `finishedOn` will be retried.
       if (job?.finishedOn === undefined) return;
@@ -94,7 +84,7 @@ export function startWebhookWorkers(
     });
   }
 
-  function stopQueueWorker(queue: string, { worker, removeLivenessCheck }: OpenWorker): void {
+  function stopQueueWorker(queue: WebhookQueue, { worker, removeLivenessCheck }: OpenWorker): void {
     // Remove the entry first, so that new events start a new worker while this one drains.
     workerByQueueName.delete(queue);
     removeLivenessCheck();
@@ -107,15 +97,15 @@ export function startWebhookWorkers(
   const pollingLoop = startBackgroundLoop(
     { name: 'webhooks', log, everyMs: POLL_INTERVAL_MS },
     async (signal) => {
-      const queueNames = [WEBHOOKS_QUEUE, ...config.webhooks.map(({ name }) => webhookQueue(name))] as Name[];
-      const queueNamesWithWork = new Set<string>(
+      const queueNames = config.webhooks.map(({ name }) => webhookQueue(name));
+      const queueNamesWithWork = new Set(
         await unlessAborted(queuesWithWork(redis, queueNames), signal),
       );
       const now = performance.now();
       for (const queueName of queueNamesWithWork) startQueueWorker(queueName);
       for (const [queueName, worker] of workerByQueueName) {
         if (queueNamesWithWork.has(queueName)) worker.busyAt = now;
-        else if (now - worker.busyAt > idleMs || !queueNames.includes(queueName as Name))
+        else if (now - worker.busyAt > idleMs || !queueNames.includes(queueName))
           stopQueueWorker(queueName, worker);
       }
     },
@@ -127,17 +117,6 @@ export function startWebhookWorkers(
       for (const [queueName, worker] of workerByQueueName) stopQueueWorker(queueName, worker);
       await Promise.all([pollingLoop.stop(), ...drainPromises]);
     },
-  };
-}
-
-/**
- * Moves jobs from the shared queue of earlier versions to their webhook's own queue, even if this replica
- * does not know the webhook.
- */
-function createLegacyQueueProcessor(redis: RedisHandle, queues: WebhookQueues): Processor {
-  return async ({ data: { webhook: webhookName, event } }) => {
-    await redis.client.zadd(keys.webhooks(redis.prefix), 'NX', Date.now(), webhookName);
-    await queueWebhook(queues.getOrOpen(webhookName), webhookName, event);
   };
 }
 

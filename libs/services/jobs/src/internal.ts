@@ -84,7 +84,7 @@ export {
 export {
   REQUESTS_QUEUE,
   CHUNKS_QUEUE,
-  WEBHOOKS_QUEUE,
+  type WebhookQueue,
   THAWS_QUEUE,
   DESTINATION_KINDS,
   type DestinationKind,

@@ -52,7 +52,7 @@ function notAuthenticError({ sequence }: ChunkPlace, detail: string): SnapshotOp
     `the entry for stored chunk ${sequence} in Redis ${detail}`,
     {
       advice:
-        'The snapshot worker will read the cluster again and encrypt the chunks itself. Update any chunk workers that run an older version. If all are up to date, find out who else writes to Redis.',
+        'The snapshot worker will read the cluster again and encrypt the chunks itself. Find out who else writes to Redis.',
       retryable: true,
       context: { sequence },
     },

@@ -52,6 +52,6 @@ export interface StoredChunk {
  * it.
  */
 export interface ReportedChunk extends StoredChunk {
-  /** The MAC from the chunk worker that encrypted the chunk. Workers of version 0.1 do not send one. */
+  /** The MAC from the chunk worker that encrypted the chunk. */
   readonly mac: string | undefined;
 }

@@ -7,8 +7,6 @@
 export const REQUESTS_QUEUE = 'requests';
 /** Chunks waiting to be compressed and encrypted. */
 export const CHUNKS_QUEUE = 'chunks';
-/** The shared webhook queue that older versions used. Each webhook now has its own queue. */
-export const WEBHOOKS_QUEUE = 'webhooks';
 /** Snapshots to retrieve from cold storage. */
 export const THAWS_QUEUE = 'thaws';
 
@@ -83,7 +81,6 @@ export type WebhookQueue = `webhooks.${string}`;
 export type QueueName =
   | typeof REQUESTS_QUEUE
   | typeof CHUNKS_QUEUE
-  | typeof WEBHOOKS_QUEUE
   | typeof THAWS_QUEUE
   | BackupsQueue
   | PutsQueue

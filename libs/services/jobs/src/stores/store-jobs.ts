@@ -41,8 +41,6 @@ export const maintenanceJobSchema = z
     version: z.literal(1),
     store: storeName,
     task: z.enum([...STORE_TASKS, ...ORDERS, 'locks']),
-    /** Set by the schedule of releases up to 0.6. The job then only makes the worker look for new clusters. */
-    onlyDue: z.boolean().optional(),
     requestedBy,
     order: orderSchema.optional(),
     outageSince,

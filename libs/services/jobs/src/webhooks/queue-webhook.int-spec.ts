@@ -8,7 +8,7 @@ import { makeEvent } from '../events/cloud-event.ts';
 import { parseJobFailure } from '../queues/job-state.ts';
 import { type JobQueue, openQueue } from '../queues/open-queue.ts';
 import { drainWorker, openWorker } from '../queues/open-worker.ts';
-import { WEBHOOKS_QUEUE } from '../queues/queue-names.ts';
+import { webhookQueue, type WebhookQueue } from '../queues/queue-names.ts';
 import { connectRedis, type RedisHandle } from '../redis/connect-redis.ts';
 import { deliver } from './deliver.ts';
 import { queueWebhook, retryDeadLetter } from './queue-webhook.ts';
@@ -19,7 +19,7 @@ const EVENT = makeEvent('store.reachable', { store: 'main' }, { id: 'first' });
 await describeWith(requireRedis(), 'queued webhook events', (program) => {
   let server: RedisServer;
   let redis: RedisHandle;
-  let queue: JobQueue<typeof WEBHOOKS_QUEUE>;
+  let queue: JobQueue<WebhookQueue>;
   let worker: Worker;
   let receiver: http.Server;
   let answer: { status: number; headers?: http.OutgoingHttpHeaders };
@@ -38,10 +38,10 @@ await describeWith(requireRedis(), 'queued webhook events', (program) => {
   beforeEach(async () => {
     await redis.client.flushall();
     received = [];
-    queue = openQueue(redis, WEBHOOKS_QUEUE);
+    queue = openQueue(redis, webhookQueue('team'));
     const { port } = receiver.address() as AddressInfo;
     // As in the real service, the job names the webhook and the configuration provides its URL.
-    worker = openWorker(redis, WEBHOOKS_QUEUE, async (job, _token, signal) => {
+    worker = openWorker(redis, webhookQueue('team'), async (job, _token, signal) => {
       const url = `http://127.0.0.1:${port}/`;
       const webhook = { name: job.data.webhook, url, secrets: ['s'], allowPrivate: true };
       return await deliver(webhook, job.data.event, { delivery: job.id!, signal });

@@ -2,9 +2,9 @@ import { JobsError } from '../errors.ts';
 import { fitEvent } from '../events/cloud-event.ts';
 import { type CloudEvent, type EventType } from '../events/event-types.ts';
 import { type JobQueue } from '../queues/open-queue.ts';
-import { type WEBHOOKS_QUEUE } from '../queues/queue-names.ts';
+import { type WebhookQueue } from '../queues/queue-names.ts';
 import { orRedisError } from '../redis/redis-errors.ts';
-import { isWebhookJobId, type WebhookJob, webhookJobId } from './webhook-job.ts';
+import { isWebhookJobId, webhookJobId } from './webhook-job.ts';
 
 /**
  * Types that a webhook must list explicitly: `backup.progress` arrives every second, and `values.read`
@@ -23,23 +23,22 @@ export function isForWebhook(types: readonly EventType[] | undefined, event: Clo
 
 /** Queues an event for a webhook. Repeated calls for the same event and webhook add only one job. */
 export async function queueWebhook(
-  queue: JobQueue<typeof WEBHOOKS_QUEUE>,
+  queue: JobQueue<WebhookQueue>,
   webhook: string,
   event: CloudEvent,
-  resolves?: WebhookJob['resolves'],
 ): Promise<void> {
   const jobId = webhookJobId(webhook, event.id);
   await orRedisError(
-    queue.add('deliver', { version: 1, webhook, event: fitEvent(event), resolves }, { jobId }),
+    queue.add('deliver', { version: 1, webhook, event: fitEvent(event) }, { jobId }),
   );
 }
 
 /**
- * Requeues an undelivered event with a fresh set of attempts. Throws `webhook.no-dead-letter` if no failed
- * job has this id.
+ * Requeues an undelivered event with a fresh set of attempts. Throws `webhook.no-dead-letter` if there is no
+ * such queue, or no failed job has this id.
  */
-export async function retryDeadLetter(queue: JobQueue<typeof WEBHOOKS_QUEUE>, id: string): Promise<void> {
-  if (!isWebhookJobId(id)) throw noDeadLetterError(id);
+export async function retryDeadLetter(queue: JobQueue<WebhookQueue> | undefined, id: string): Promise<void> {
+  if (queue === undefined || !isWebhookJobId(id)) throw noDeadLetterError(id);
   const job = await orRedisError(queue.getJob(id));
   if (job === undefined || !(await orRedisError(job.isFailed()))) throw noDeadLetterError(id);
   try {

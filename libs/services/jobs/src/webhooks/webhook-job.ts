@@ -12,8 +12,6 @@ export const webhookJobSchema = z.strictObject({
   version: z.literal(1),
   webhook: webhookName,
   event: cloudEventSchema,
-  /** The open problems that the event resolves, each with the id of the event that reported it. */
-  resolves: z.array(z.object({ key: z.string(), by: z.string() })).optional(),
 });
 export type WebhookJob = z.infer<typeof webhookJobSchema>;
 

@@ -2,8 +2,7 @@ import { type BackupJob } from '@etcd-kloset/jobs/internal';
 import { DEFAULT_KEEP_FOR_MS } from '@etcd-kloset/kloset';
 
 /**
- * Returns the lifetime of a requested backup. The default is not written into the job, because workers of release 0.4 reject
- * a field that they do not know.
+ * Returns the lifetime of a requested backup.
  *
  * @returns undefined for the backups of the schedule and the follower, which follow the retention rules
  */
