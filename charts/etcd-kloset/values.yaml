@@ -348,17 +348,6 @@ controller:
   # The `controller` section of its configuration file.
   config:
     apiKeyFile: /etc/etcd-kloset/controller/api-key
-    # Secrets into which earlier releases copied the credentials of clusters. A new installation can set this to [].
-    secrets:
-      - etcd-kloset-declared-1
-      - etcd-kloset-declared-2
-      - etcd-kloset-declared-3
-      - etcd-kloset-declared-4
-      - etcd-kloset-declared-5
-      - etcd-kloset-declared-6
-      - etcd-kloset-declared-7
-      - etcd-kloset-declared-8
-    secretsFolder: declared
     # [{ namespaces: [payments-*], stores: [main], labels: { team: payments } }]
     rules: []
     # [{ kind: kamaji, spec: { store: main, schedule: { cron: '17 * * * *', jitterSeconds: 3600 } } }]

@@ -121,7 +121,7 @@ function startController(): Promise<ServiceProcess> {
   ];
   writeFileSync(apiKeyFile, system.apiKey, { mode: 0o600 });
   const rules = [{ namespaces: ['clusters-*'], stores: ['main'], allowedEndpoints: ['127.0.0.1'] }];
-  const settings = { apiUrl: system.apiUrl, apiKeyFile, kubeconfigFile: kube.kubeconfig, secrets: [], rules };
+  const settings = { apiUrl: system.apiUrl, apiKeyFile, kubeconfigFile: kube.kubeconfig, rules };
   writeFileSync(configFile, stringify({ controller: settings }));
   return ServiceProcess.start('controller', { configFile, env: CONTAINER });
 }

@@ -22,7 +22,7 @@ import { runJson } from '../e2e/support/command.ts';
 import { type ApiAddress, backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
 import { ServiceProcess } from '../e2e/support/services/service-process.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
-import { buildEarlierRelease, RELEASE_0_4 } from './support/earlier-release.ts';
+import { buildEarlierRelease, PREVIOUS_RELEASE } from './support/earlier-release.ts';
 import { schemalessCrd } from './support/schemaless-crd.ts';
 import { expectTranscript } from '../e2e/support/transcript.ts';
 
@@ -33,7 +33,6 @@ const DISCOVER = [
   { kind: 'kamaji', spec: { store: 'main' } },
   { kind: 'statefulset', selector: 'hosted=yes', spec: { store: 'main' } },
 ];
-const SHARDS = ['etcd-kloset-declared-1', 'etcd-kloset-declared-2'];
 /** The name under which the BackupTarget `shop-1/web` is registered in the API. */
 const WEB = 'hq.shop-1.web';
 
@@ -117,8 +116,6 @@ await describeWith(
             apiUrl: system.apiUrl,
             apiKeyFile: at('api-key'),
             kubeconfigFile: at('kubeconfig'),
-            namespace: NAMESPACE,
-            secrets: SHARDS,
             clusters: { hq: {}, berlin: { kubeconfigFile: at('berlin') } },
             discover: DISCOVER,
             rules: [
@@ -139,7 +136,7 @@ await describeWith(
           },
         }),
       );
-      oldRelease = await buildEarlierRelease(RELEASE_0_4);
+      oldRelease = await buildEarlierRelease(PREVIOUS_RELEASE);
       await system.runAll(['api', 'snapshot-worker', 'chunk-worker', 'storage-writer', 'drill-worker']);
     });
     afterAll(async () => {
@@ -162,7 +159,7 @@ await describeWith(
       kinds = /./,
     ): Promise<ReadonlySet<string>> {
       const text = await helmTemplate({
-        controller: { enabled: true, config: { secrets: SHARDS, discover: DISCOVER } },
+        controller: { enabled: true, config: { discover: DISCOVER } },
         networkPolicy: { enabled: false },
       });
       const objects = parseAllDocuments(text)
@@ -316,12 +313,12 @@ await describeWith(
 
     const first = `${resourcePath('backuptargets', 'shop-1')}/web`;
 
-    it('takes a cluster over from the controller of 0.4.0 without failing a backup', async () => {
+    it('takes a cluster over from the controller of the previous release without failing a backup', async () => {
       const [resource, cluster] = [`${resourcePath('backuptargets', 'legacy')}/old`, 'hq.legacy.old'];
       const { controller } = parse(await readFile(at('controller.yaml'), 'utf8')) as { controller: object };
       const allowedEndpoints = tenant.endpoints.map((url) => new URL(url).host);
       const rules = [{ namespaces: ['legacy'], stores: ['main'], allowedEndpoints }];
-      await writeFile(at('old.yaml'), stringify({ controller: { ...controller, rules } }));
+      await writeFile(at('old.yaml'), stringify({ controller: { ...controller, rules, secrets: [] } }));
       controllers.push(
         await ServiceProcess.start('controller', { configFile: at('old.yaml'), release: oldRelease }),
       );
@@ -367,8 +364,6 @@ await describeWith(
         labels: { team: 'shop', 'etcd-kloset.io/declared-by': 'controller' },
         storedCredentials: { fields: ['ca', 'cert', 'key'] },
       });
-      for (const name of SHARDS)
-        expect(JSON.stringify(await kube.client.get(`${PLACES['Secret']!}/${name}`))).not.toContain(WEB);
     });
 
     it('backs up a new target immediately, without waiting for its schedule', async () => {
@@ -633,8 +628,7 @@ await describeWith(
         const what = subresource === undefined ? resource : `${resource}/${subresource}`;
         return [`${verb} ${what} ${apiGroup}`.trim()];
       });
-      // Only Secrets that a release before 0.4 has filled are updated, which target-secrets.int-spec.ts tests.
-      expect([...new Set([...used, 'update secrets'])].sort()).toEqual([...permissions].sort());
+      expect([...new Set(used)].sort()).toEqual([...permissions].sort());
     });
   },
 );

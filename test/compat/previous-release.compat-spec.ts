@@ -10,12 +10,14 @@ import {
   PREVIOUS_RELEASE,
   RELEASE_0_4,
   RELEASE_0_5,
+  RELEASE_0_6,
 } from './support/earlier-release.ts';
 
 const releases = {
   '0.4.0': await buildEarlierRelease(RELEASE_0_4),
   '0.5.0': await buildEarlierRelease(RELEASE_0_5),
-  '0.6.0': await buildEarlierRelease(PREVIOUS_RELEASE),
+  '0.6.0': await buildEarlierRelease(RELEASE_0_6),
+  '0.7.0': await buildEarlierRelease(PREVIOUS_RELEASE),
 };
 const suite = needs({ description: 'the full Git history', isMet: releases['0.4.0'] !== undefined }).describe;
 const parent = temporaryFolder();
@@ -25,7 +27,7 @@ interface Snapshot {
 }
 
 suite('a store that an earlier release has created', () => {
-  const RELEASES = ['0.4.0', '0.5.0', '0.6.0'] as const;
+  const RELEASES = ['0.4.0', '0.5.0', '0.6.0', '0.7.0'] as const;
   let program: string;
   let etcd: EtcdCluster;
   let client: EtcdClient;
@@ -127,8 +129,8 @@ suite('a store that an earlier release has created', () => {
     },
   );
 
-  it.each(RELEASES)('gets backups and restores from both %s and this version', async (release) => {
-    await createStore(release);
+  it('gets backups and restores from both the previous release and this version', async () => {
+    await createStore('0.7.0');
     await backUp(previous, 'before the upgrade');
     const requested = await backUp(current, 'requested', '--keep-for', '30d');
     const revision = await followWrite('in the change log');

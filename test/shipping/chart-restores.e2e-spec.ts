@@ -105,7 +105,6 @@ await describeWith(
     it.each([
       [{ secretNamespaces: ['shop', 'etcd-kloset'] }],
       [{ restores: { enabled: true, namespaces: ['etcd-kloset'] } }],
-      [{ config: { secrets: ['etcd-kloset-owner-key'] } }],
     ])('refuse %j, which would give the controller the owner key', async (values) => {
       const controller = { enabled: true, ...values };
       await expect(helmTemplate({ controller, ownerKey: { mountInApi: true } })).rejects.toThrow(

@@ -276,18 +276,13 @@ await describeWith(
       expect(everything.some(({ metadata }) => /keeper|drill|follower/.test(metadata.name))).toBe(false);
     });
 
-    it('keeps the Secrets of an earlier controller and their mounts, until the list is emptied', async () => {
-      const render = (controller: object): Promise<string> => helmTemplate({ controller });
-      const objects = parseAllDocuments(await render({ enabled: true })).map(
-        (each) => each.toJS() as KubeObject | null,
-      );
-      expect(objects.find((each) => each?.metadata.name === 'etcd-kloset-declared-1')).toMatchObject({
-        metadata: { annotations: { 'helm.sh/resource-policy': 'keep' } },
-      });
-      expect(await render({ enabled: false })).toContain('secret: { name: etcd-kloset-declared-1');
-      const migrated = await render({ enabled: true, config: { secrets: [] } });
-      expect(migrated).not.toMatch(/etcd-kloset-declared-|name: declared|verbs: \[get, update\]/);
-      expect(migrated).toContain('secrets: []');
+    it('creates no Secret for the controller, and rejects a list of them', async () => {
+      const listSecrets = async (controller: object): Promise<string[]> =>
+        parseAllDocuments(await helmTemplate({ controller }))
+          .map((each) => each.toJS() as KubeObject | null)
+          .flatMap((each) => (each?.kind === 'Secret' ? each.metadata.name : []));
+      expect(await listSecrets({ enabled: true })).toEqual(await listSecrets({ enabled: false }));
+      await expect(listSecrets({ enabled: true, config: { secrets: [] } })).rejects.toThrow(/secrets/);
     });
 
     it('gives the credentials key only to the workers that connect to etcd', async () => {

@@ -178,7 +178,5 @@ function listSecretReferences(
         if (valueFrom?.secretKeyRef) add(valueFrom.secretKeyRef.name!, valueFrom.secretKeyRef.key);
     }
   }
-  // The controller's component contains these, and only an earlier release filled them. Nobody creates them by hand.
-  found.delete('etcd-kloset-declared ');
   return [...found.values()];
 }

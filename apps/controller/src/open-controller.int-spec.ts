@@ -54,7 +54,6 @@ describe('a controller with several management clusters', () => {
       controller: {
         apiUrl: `http://127.0.0.1:${(api.address() as AddressInfo).port}`,
         apiKeyFile: at('api-key'),
-        secrets: [],
         kubeconfigFile: writeKubeconfig('home', { token: 'first' }),
         clusters: {
           helper: { kubeconfigFile: writeKubeconfig('helper', { exec: { command: 'false' } }) },

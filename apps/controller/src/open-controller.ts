@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type Background,
@@ -17,7 +16,6 @@ import { KubeClient } from './kube/kube-client.ts';
 import { findKubeconfig } from './kube/kubeconfig.ts';
 import { watchManagementCluster } from './management-cluster.ts';
 import { RunReconciler } from './runs/run-reconciler.ts';
-import { LegacySecrets } from './clean-up-legacy-secrets.ts';
 import { TargetReconciler } from './targets/target-reconciler.ts';
 import { startRestoreReconciler } from './restores/restore-reconciler.ts';
 
@@ -33,9 +31,6 @@ const TARGETS_INTERVAL_MS = 15_000;
 const PAUSE_PER_TARGET_MS = 5;
 const RUNS_INTERVAL_MS = 2000;
 const DISCOVERY_INTERVAL_MS = 60_000;
-/** This interval must be longer than a rolling upgrade of the workers. See {@link LegacySecrets}. */
-const LEGACY_SECRETS_INTERVAL_MS = 60 * 60_000;
-const NAMESPACE = '/var/run/secrets/kubernetes.io/serviceaccount/namespace';
 
 export interface Controller {
   /** The number of ready and not-ready BackupTargets in all management clusters. */
@@ -85,15 +80,6 @@ export function openController({
   const apiKey = readSecretSync(config.apiKeyFile, 'controller.apiKeyFile');
   const api = createKlosetApi(config.apiUrl, apiKey);
   const homeClusterClient = createHomeClusterClient(config);
-  const legacySecrets =
-    config.secrets.length === 0
-      ? undefined
-      : new LegacySecrets(homeClusterClient, api, config.namespace ?? readPodNamespace(), config.secrets);
-  const legacySecretsLoop =
-    legacySecrets &&
-    startBackgroundLoop({ name: 'legacy secrets', log, everyMs: LEGACY_SECRETS_INTERVAL_MS }, () =>
-      legacySecrets.removeMigratedEntries(),
-    );
   const loopsPerManagementCluster = createManagementClients(config, homeClusterClient).map(([name, kube]) =>
     startReconcileLoops({ name, kube, config, api, apiKey, log }),
   );
@@ -107,7 +93,7 @@ export function openController({
       return { ready: countTargetsInState('ready'), 'not-ready': countTargetsInState('not-ready') };
     },
     async close() {
-      await Promise.all([legacySecretsLoop?.stop(), ...loopsPerManagementCluster.map((each) => each.stop())]);
+      await Promise.all(loopsPerManagementCluster.map((each) => each.stop()));
       await homeClusterClient.close();
     },
   };
@@ -250,20 +236,4 @@ export function createManagementClients(
     name,
     kubeconfigFile === undefined ? homeClusterClient : new KubeClient(findKubeconfig(kubeconfigFile)),
   ]);
-}
-
-/** @throws ControllerError `controller.not-configured` */
-function readPodNamespace(): string {
-  try {
-    return readFileSync(NAMESPACE, 'utf8').trim();
-  } catch (cause) {
-    throw new ControllerError(
-      'controller.not-configured',
-      'The controller cannot determine the namespace that the services run in.',
-      {
-        advice: 'Set controller.namespace.',
-        cause,
-      },
-    );
-  }
 }

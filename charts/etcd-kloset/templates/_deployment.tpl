@@ -27,8 +27,6 @@ With `allInOne`, the API's Deployment runs all workers too, and mounts their key
 {{- $extraMounts := concat (include "etcd-kloset.trustedCaMounts" $root | fromYamlArray) $all.extraVolumeMounts ($own.extraVolumeMounts | default list) }}
 {{- $notifies := and (eq $service "api") $all.config.webhooks }}
 {{- range $extraMounts }}{{ if hasPrefix "/etc/etcd-kloset/webhooks" .mountPath }}{{ $notifies = false }}{{ end }}{{ end }}
-{{- /* Also without the controller: a cluster that it has not migrated yet still needs these files. */}}
-{{- $mountsLegacyCredentials := and $readsClusters $all.controller.config.secrets (not (hasKey $folders $all.controller.config.secretsFolder)) }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -167,9 +165,6 @@ spec:
             {{- if $readsClusters }}
             - { name: clusters, mountPath: {{ $all.config.secrets.folder }}, readOnly: true }
             {{- end }}
-            {{- if $mountsLegacyCredentials }}
-            - { name: declared, mountPath: {{ $all.config.secrets.folder }}/{{ $all.controller.config.secretsFolder }}, readOnly: true }
-            {{- end }}
             {{- range $folder, $_ := $folders }}
             - { name: clusters-{{ $folder }}, mountPath: {{ $all.config.secrets.folder }}/{{ $folder }}, readOnly: true }
             {{- end }}
@@ -244,16 +239,6 @@ spec:
             defaultMode: 288
             sources:
               {{- range $all.clusterSecrets.existingSecrets }}
-              - secret: { name: {{ . }}, optional: true }
-              {{- end }}
-        {{- end }}
-        {{- if $mountsLegacyCredentials }}
-        # Credentials that the controller of an earlier release copied. Other installations have none.
-        - name: declared
-          projected:
-            defaultMode: 288
-            sources:
-              {{- range $all.controller.config.secrets }}
               - secret: { name: {{ . }}, optional: true }
               {{- end }}
         {{- end }}

@@ -5,9 +5,6 @@
 {{- if has .Release.Namespace (concat ($controller.secretNamespaces | default list) ($controller.restores.namespaces | default list)) }}
 {{- fail (printf "The namespace %s has the owner key. Remove it from controller.secretNamespaces and controller.restores.namespaces." .Release.Namespace) }}
 {{- end }}
-{{- if has .Values.ownerKey.existingSecret ($controller.config.secrets | default list) }}
-{{- fail "controller.config.secrets names the Secret with the owner key. Remove it there." }}
-{{- end }}
 {{- $name := printf "%s-controller" (include "etcd-kloset.fullname" .) }}
 {{- $roles := include "etcd-kloset.onDemandRoles" . | fromJson }}
 {{- if $roles }}

@@ -93,49 +93,9 @@ metadata:
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-reads-secrets }
 subjects: [{{ toJson $account }}]
 {{- end }}
-{{- if .Values.controller.config.secrets }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  name: {{ $name }}
-  labels:
-    {{- include "etcd-kloset.labels" . | nindent 4 }}
-rules:
-  - apiGroups: ['']
-    resources: [secrets]
-    resourceNames:
-      {{- toYaml .Values.controller.config.secrets | nindent 6 }}
-    verbs: [get, update]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: {{ $name }}
-  labels:
-    {{- include "etcd-kloset.labels" . | nindent 4 }}
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
-subjects: [{{ toJson $account }}]
-{{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---
 {{- $toKubernetes := include "etcd-kloset.ports" .Values.controller.kubernetesPorts | fromYaml }}
 {{ include "etcd-kloset.apiClientPolicies" (dict "root" . "service" "controller" "moreEgress" (list $toKubernetes)) }}
-{{- end }}
-{{- end }}
-{{- range .Values.controller.config.secrets }}
-{{- /* Helm would delete a Secret of an earlier release that is no longer rendered, because that one lacks the annotation. */}}
-{{- if or $.Values.controller.enabled (lookup "v1" "Secret" $.Release.Namespace .) }}
----
-# The controller of an earlier release copied credentials into it. Today's controller only empties it.
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ . }}
-  labels:
-    {{- include "etcd-kloset.labels" $ | nindent 4 }}
-  annotations:
-    {{- include "etcd-kloset.keepAnnotations" $ | nindent 4 }}
-type: Opaque
 {{- end }}
 {{- end }}

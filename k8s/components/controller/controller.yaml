@@ -560,94 +560,6 @@ metadata:
     app.kubernetes.io/name: etcd-kloset
 automountServiceAccountToken: false
 ---
-# The controller of an earlier release copied credentials into it. Today's controller only empties it.
-apiVersion: v1
-kind: Secret
-metadata:
-  name: etcd-kloset-declared-1
-  labels:
-    app.kubernetes.io/name: etcd-kloset
-  annotations:
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-type: Opaque
----
-# The controller of an earlier release copied credentials into it. Today's controller only empties it.
-apiVersion: v1
-kind: Secret
-metadata:
-  name: etcd-kloset-declared-2
-  labels:
-    app.kubernetes.io/name: etcd-kloset
-  annotations:
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-type: Opaque
----
-# The controller of an earlier release copied credentials into it. Today's controller only empties it.
-apiVersion: v1
-kind: Secret
-metadata:
-  name: etcd-kloset-declared-3
-  labels:
-    app.kubernetes.io/name: etcd-kloset
-  annotations:
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-type: Opaque
----
-# The controller of an earlier release copied credentials into it. Today's controller only empties it.
-apiVersion: v1
-kind: Secret
-metadata:
-  name: etcd-kloset-declared-4
-  labels:
-    app.kubernetes.io/name: etcd-kloset
-  annotations:
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-type: Opaque
----
-# The controller of an earlier release copied credentials into it. Today's controller only empties it.
-apiVersion: v1
-kind: Secret
-metadata:
-  name: etcd-kloset-declared-5
-  labels:
-    app.kubernetes.io/name: etcd-kloset
-  annotations:
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-type: Opaque
----
-# The controller of an earlier release copied credentials into it. Today's controller only empties it.
-apiVersion: v1
-kind: Secret
-metadata:
-  name: etcd-kloset-declared-6
-  labels:
-    app.kubernetes.io/name: etcd-kloset
-  annotations:
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-type: Opaque
----
-# The controller of an earlier release copied credentials into it. Today's controller only empties it.
-apiVersion: v1
-kind: Secret
-metadata:
-  name: etcd-kloset-declared-7
-  labels:
-    app.kubernetes.io/name: etcd-kloset
-  annotations:
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-type: Opaque
----
-# The controller of an earlier release copied credentials into it. Today's controller only empties it.
-apiVersion: v1
-kind: Secret
-metadata:
-  name: etcd-kloset-declared-8
-  labels:
-    app.kubernetes.io/name: etcd-kloset
-  annotations:
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-type: Opaque
----
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -661,16 +573,6 @@ data:
       apiUrl: http://api
       discover: []
       rules: []
-      secrets:
-      - etcd-kloset-declared-1
-      - etcd-kloset-declared-2
-      - etcd-kloset-declared-3
-      - etcd-kloset-declared-4
-      - etcd-kloset-declared-5
-      - etcd-kloset-declared-6
-      - etcd-kloset-declared-7
-      - etcd-kloset-declared-8
-      secretsFolder: declared
     log: {}
     ops:
       host: '::'
@@ -708,35 +610,6 @@ metadata:
   labels:
     app.kubernetes.io/name: etcd-kloset
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: etcd-kloset-controller }
-subjects: [{ 'kind': 'ServiceAccount', 'name': 'etcd-kloset-controller', 'namespace': 'etcd-kloset' }]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  name: etcd-kloset-controller
-  labels:
-    app.kubernetes.io/name: etcd-kloset
-rules:
-  - apiGroups: ['']
-    resources: [secrets]
-    resourceNames:
-      - etcd-kloset-declared-1
-      - etcd-kloset-declared-2
-      - etcd-kloset-declared-3
-      - etcd-kloset-declared-4
-      - etcd-kloset-declared-5
-      - etcd-kloset-declared-6
-      - etcd-kloset-declared-7
-      - etcd-kloset-declared-8
-    verbs: [get, update]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: etcd-kloset-controller
-  labels:
-    app.kubernetes.io/name: etcd-kloset
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: etcd-kloset-controller }
 subjects: [{ 'kind': 'ServiceAccount', 'name': 'etcd-kloset-controller', 'namespace': 'etcd-kloset' }]
 ---
 # Registers the clusters that BackupTargets declare. It is an ordinary API client, and connects to no store, Redis or etcd.

@@ -105,7 +105,6 @@ spec:
             - { name: keys, mountPath: /etc/etcd-kloset/keys, readOnly: true }
             - { name: definitions, mountPath: /etc/etcd-kloset/definitions, readOnly: true }
             - { name: clusters, mountPath: /etc/etcd-kloset/secrets/clusters, readOnly: true }
-            - { name: declared, mountPath: /etc/etcd-kloset/secrets/clusters/declared, readOnly: true }
             - { name: spool, mountPath: /var/spool/etcd-kloset }
             - { name: cache, mountPath: /var/cache/etcd-kloset }
             - { name: tmp, mountPath: /tmp }
@@ -134,19 +133,6 @@ spec:
               - secret: { name: etcd-kloset-etcd-clients-3, optional: true }
               - secret: { name: etcd-kloset-etcd-clients-4, optional: true }
               - secret: { name: etcd-kloset-etcd-clients-5, optional: true }
-        # Credentials that the controller of an earlier release copied. Other installations have none.
-        - name: declared
-          projected:
-            defaultMode: 288
-            sources:
-              - secret: { name: etcd-kloset-declared-1, optional: true }
-              - secret: { name: etcd-kloset-declared-2, optional: true }
-              - secret: { name: etcd-kloset-declared-3, optional: true }
-              - secret: { name: etcd-kloset-declared-4, optional: true }
-              - secret: { name: etcd-kloset-declared-5, optional: true }
-              - secret: { name: etcd-kloset-declared-6, optional: true }
-              - secret: { name: etcd-kloset-declared-7, optional: true }
-              - secret: { name: etcd-kloset-declared-8, optional: true }
         - { name: spool, emptyDir: { sizeLimit: 64Mi } }
         # The cache is used only for stores on S3, Azure and SFTP.
         - { name: cache, emptyDir: { sizeLimit: 640Mi } }

@@ -4,10 +4,10 @@ import { run } from '@etcd-kloset/testing';
 
 const ROOT = path.resolve(import.meta.dirname, '../../..');
 
-/** The commit of release 0.6.0. */
-export const PREVIOUS_RELEASE = '7bd2d01ff';
+/** The commit of release 0.7.0, the only one that may run beside this version. */
+export const PREVIOUS_RELEASE = 'e36405a6b';
+export const RELEASE_0_6 = '7bd2d01ff';
 export const RELEASE_0_5 = '3a99fa94f';
-/** The commit of release 0.4.0, the oldest one that may run beside this version. */
 export const RELEASE_0_4 = 'b50e8edfe';
 
 /**

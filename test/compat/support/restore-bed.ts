@@ -127,7 +127,7 @@ export class RestoreBed {
       { ...defaults, namespaces: ['clusters-*'], allowRestores: true, ...rule },
       { ...defaults, namespaces: ['backups-only', '*-system', 'etcd-*'] },
     ];
-    const controller = { enabled: true, restores: { enabled: true }, config: { rules, secrets: [] } };
+    const controller = { enabled: true, restores: { enabled: true }, config: { rules } };
     const rendered = await helmTemplate({ ownerKey: { mountInApi: true }, controller });
     const objects = parseAllDocuments(rendered).map(
       (each) => each.toJS() as { kind: string; data?: Record<string, string> } | null,

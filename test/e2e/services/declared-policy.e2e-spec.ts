@@ -41,7 +41,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'a BackupT
     const rules = [{ namespaces: ['shop'], stores: ['main'], allowedEndpoints: ['127.0.0.1'] }];
     controller = openController({
       config: buildConfigurationFromObject({
-        controller: { apiUrl: system.apiUrl, apiKeyFile, kubeconfigFile, secrets: [], rules },
+        controller: { apiUrl: system.apiUrl, apiKeyFile, kubeconfigFile, rules },
       }),
       log: createLogger({ service: 'controller', destination: { write: () => true } }),
       health: createHealthRegistry(),

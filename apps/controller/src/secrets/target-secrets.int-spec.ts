@@ -1,4 +1,3 @@
-import { LegacySecrets } from '../clean-up-legacy-secrets.ts';
 import { ROOT, useTestController } from '../spec-support/test-controller.ts';
 
 describe('reconciling the Secrets of BackupTargets', () => {
@@ -76,34 +75,6 @@ metadata:
     await controller.reconcile();
     expect(controller.getReadyReason('web')).toBe('SecretMissing');
     expect([...controller.api.registered.keys()]).toEqual(['shop.db']);
-  });
-
-  it('migrates a cluster of an earlier release in one write, and removes its copied files one round later', async () => {
-    const labels = { 'etcd-kloset.io/declared-by': 'controller', 'etcd-kloset.io/declared-in': 'this one' };
-    for (const name of ['shop.web', 'shop.web.stuck']) {
-      const auth = { user: 'root', passwordFile: `declared/${name}.password` };
-      await controller.api.putClusterDefinition(
-        name,
-        { store: 'main', endpoints: ['etcd.shop.svc:2379'], auth, labels },
-        undefined,
-      );
-    }
-    const copied = '/api/v1/namespaces/backups/secrets/declared-1';
-    const files = ['shop.web.password', 'shop.web.secrets.yaml', 'shop.web.stuck.password'];
-    controller.kube.put(copied, { data: Object.fromEntries(files.map((file) => [file, 'eA=='])) });
-    const legacy = new LegacySecrets(controller.kube.client, controller.api, 'backups', [
-      'declared-1',
-      'declared-2',
-    ]);
-    await controller.declare('web', { schedule: { cron: '17 3 * * *' } });
-    await controller.declare('web.stuck', { store: 'forbidden' });
-    await controller.reconcile();
-    expect(controller.api.writes.slice(2)).toEqual(['changed shop.web']);
-    expect(controller.api.registered.get('shop.web')).toMatchObject({ schedule: { paused: false } });
-    await legacy.removeMigratedEntries();
-    expect(Object.keys(controller.kube.get(copied)!.data!)).toEqual(files);
-    await legacy.removeMigratedEntries();
-    expect(Object.keys(controller.kube.get(copied)!.data!)).toEqual(['shop.web.stuck.password']);
   });
 
   it('resends credentials that the services cannot decrypt', async () => {

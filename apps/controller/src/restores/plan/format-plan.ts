@@ -2,11 +2,11 @@ import { APPROVED_BY, APPROVED_PLAN, type Plan, type RestoreRun } from '../../re
 import { buildSpareClaimName } from '../steps/volume-steps.ts';
 import { formatLocation } from '../placement.ts';
 
-/** Formats a plan for the person who approves it. An API of an earlier release sends no notes. */
+/** Formats a plan for the person who approves it. */
 export function formatPlan(
   { metadata }: RestoreRun,
   plan: Omit<Plan, 'summary'>,
-  notes: readonly string[] = [],
+  notes: readonly string[],
 ): string {
   const {
     id,

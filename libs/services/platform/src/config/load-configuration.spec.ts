@@ -95,8 +95,6 @@ describe('a configuration', () => {
         clusters: undefined,
         rules: [],
         discover: [],
-        secrets: [1, 2, 3, 4, 5, 6, 7, 8].map((number) => `etcd-kloset-declared-${number}`),
-        secretsFolder: 'declared',
         clusterDomain: 'cluster.local',
         bindRoles: [],
         restores: { enabled: false, imagePullSecrets: [], jobMemory: '1Gi' },

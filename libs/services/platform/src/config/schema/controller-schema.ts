@@ -5,7 +5,6 @@ import { findUrlProblem } from './api-schema.ts';
 import {
   choiceSchema,
   filePathSchema,
-  secretsSubfolderSchema,
   textSchema,
   integerSchema,
   booleanSchema,
@@ -20,8 +19,6 @@ const namespaceSchema = () =>
   });
 
 const kubeconfigFileSchema = (description: string) => filePathSchema().optional().meta({ description });
-
-const SECRETS = Array.from({ length: 8 }, (_, index) => `etcd-kloset-declared-${index + 1}`);
 
 const rule = z.strictObject({
   namespaces: z
@@ -143,9 +140,6 @@ export const controllerSchema = z
     kubeconfigFile: kubeconfigFileSchema(
       'A kubeconfig for the cluster that the services run in. Default: the in-cluster configuration.',
     ),
-    namespace: namespaceSchema()
-      .optional()
-      .meta({ description: 'The namespace of the services. Default: that of the pod.' }),
     bindRoles: z.array(textSchema()).max(10).prefault([]).meta({
       description:
         'ClusterRoles that the controller binds to itself in a namespace that denies it a request. The chart sets this, with an admission policy that limits the namespaces.',
@@ -156,23 +150,6 @@ export const controllerSchema = z
     })
       .prefault('cluster.local')
       .meta({ description: 'The DNS domain of the Kubernetes cluster that the services run in.' }),
-    secrets: z
-      .array(
-        textSchema({
-          pattern: /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/,
-          patternMessage: 'is not the name of a Secret',
-        }),
-      )
-      .max(100)
-      .prefault(SECRETS)
-      .meta({
-        description:
-          'Secrets into which earlier releases copied the credentials of clusters. The controller empties them as it migrates each cluster. Set it to `[]` once they are empty.',
-      }),
-    secretsFolder: secretsSubfolderSchema().prefault('declared').meta({
-      description:
-        'The folder below `secrets.folder` in which the services see the entries of these Secrets.',
-    }),
     clusters: z
       .record(
         z.string().regex(LABEL, 'has an invalid name: use only lower-case letters, digits and dashes'),
