@@ -1,13 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import {
-  backupsQueue,
-  CHUNKS_QUEUE,
-  copiesQueue,
-  putsQueue,
-  webhookQueue,
-} from '@etcd-kloset/jobs/internal';
+import { backupsQueue, CHUNKS_QUEUE, copiesQueue, putsQueue, webhookQueue } from '@etcd-kloset/jobs/internal';
 import { describeWith, provideTool, run } from '@etcd-kloset/testing';
 import { parse, stringify } from 'yaml';
 import { type IScaledObject } from '@kubernetes-models/keda/keda.sh/v1alpha1/ScaledObject';

@@ -51,6 +51,7 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
   let made: NewStore;
   let names: string[];
   let workers: { boot: Boot; processor: MaintenanceProcessor }[] = [];
+  let getLastScheduler: () => MaintenanceScheduler;
   /** Requests for these folders get no answer until the promise resolves. */
   let hanging: { folders: string[]; until: PromiseWithResolvers<void> };
   let maintenance: { paused?: boolean };
@@ -141,7 +142,8 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
     });
     const log = createLogger({ service: 'store-keeper', level: 'error', destination: { write: () => true } });
     const boot = await createServiceInfrastructure({ service: 'store-keeper', config, log });
-    jest.spyOn(MaintenanceScheduler.prototype, 'advance');
+    const { contexts } = jest.spyOn(MaintenanceScheduler.prototype, 'advance').mock;
+    getLastScheduler = () => contexts.at(-1) as MaintenanceScheduler;
     const processor = new MaintenanceProcessor(boot);
     workers.push({ boot, processor });
     processor.onApplicationBootstrap();
@@ -179,7 +181,7 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
 
   /** Runs a round of the schedule without waiting for the worker's interval. */
   async function wakeSchedule(): Promise<void> {
-    const scheduler = jest.mocked(MaintenanceScheduler.prototype.advance).mock.contexts.at(-1) as MaintenanceScheduler;
+    const scheduler = getLastScheduler();
     await scheduler.survey();
     await scheduler.advance();
   }

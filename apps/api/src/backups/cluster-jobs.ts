@@ -20,7 +20,11 @@ export async function addClusterJob(
 }
 
 /** Some of the jobs may have been removed. */
-export function listClusterJobIds(redis: RedisHandle, queue: BackupsQueue, cluster: string): Promise<string[]> {
+export function listClusterJobIds(
+  redis: RedisHandle,
+  queue: BackupsQueue,
+  cluster: string,
+): Promise<string[]> {
   return orRedisError(redis.client.smembers(buildKey(redis, queue, cluster)));
 }
 

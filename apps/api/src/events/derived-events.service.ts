@@ -75,11 +75,7 @@ export class DerivedEventsService {
     for (const store of this.boot.stores.names)
       await mapWithYields(this.storeIndex.listClusters(store) ?? [], async ({ name }) => {
         signal.throwIfAborted();
-        await this.#emitClusterResults(
-          { store, cluster: name },
-          sinceMs,
-          homeStores.get(name) === store,
-        );
+        await this.#emitClusterResults({ store, cluster: name }, sinceMs, homeStores.get(name) === store);
       });
   }
 
@@ -143,11 +139,7 @@ export class DerivedEventsService {
   }
 
   /** @param isHome false for a copy, whose change log repeats the mass deletions of its source */
-  async #emitClusterResults(
-    place: Place,
-    sinceMs: number,
-    isHome: boolean,
-  ): Promise<void> {
+  async #emitClusterResults(place: Place, sinceMs: number, isHome: boolean): Promise<void> {
     const { store, cluster } = place;
     const { reading } = this.readings.get({ name: cluster, store });
     const previous = this.#handled.get(`${store} ${cluster}`);

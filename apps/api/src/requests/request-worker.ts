@@ -59,16 +59,14 @@ async function processRequest(
     await refuseRequest(redis, job, toJobFailure(unknownClusterError(request.cluster)));
     return 'refused';
   }
-    const checkedRequest = (await isFollowerRequest(redis, request.request))
-      ? request
-      : withoutMarkers(request);
-    return assignRequestToBackup(redis, backupQueue, cluster, checkedRequest).catch(
-      async (error: unknown) => {
-        if (!(error instanceof ApiError)) throw error;
-        await refuseRequest(redis, job, toJobFailure(error));
-        return 'refused' as const;
-      },
-    );
+  const checkedRequest = (await isFollowerRequest(redis, request.request))
+    ? request
+    : withoutMarkers(request);
+  return assignRequestToBackup(redis, backupQueue, cluster, checkedRequest).catch(async (error: unknown) => {
+    if (!(error instanceof ApiError)) throw error;
+    await refuseRequest(redis, job, toJobFailure(error));
+    return 'refused' as const;
+  });
 }
 
 function unknownClusterError(name: string): PlatformError {

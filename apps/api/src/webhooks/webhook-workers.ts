@@ -98,9 +98,7 @@ export function startWebhookWorkers(
     { name: 'webhooks', log, everyMs: POLL_INTERVAL_MS },
     async (signal) => {
       const queueNames = config.webhooks.map(({ name }) => webhookQueue(name));
-      const queueNamesWithWork = new Set(
-        await unlessAborted(queuesWithWork(redis, queueNames), signal),
-      );
+      const queueNamesWithWork = new Set(await unlessAborted(queuesWithWork(redis, queueNames), signal));
       const now = performance.now();
       for (const queueName of queueNamesWithWork) startQueueWorker(queueName);
       for (const [queueName, worker] of workerByQueueName) {

@@ -310,7 +310,7 @@ describe('a webhook delivery', () => {
   it('bypasses the proxy for a receiver on this machine, even if Node is told to use it', async () => {
     const [proxy, there] = await Promise.all([answering(200), answering(200)]);
     const script = `
-      const { deliver, makeEvent } = await import('@etcd-kloset/jobs');
+      const { deliver, makeEvent } = await import('@etcd-kloset/jobs/webhooks');
       const webhook = { name: 'a', url: process.argv[1], secrets: ['s'], allowPrivate: true };
       await deliver(webhook, makeEvent('store.reachable', { store: 'main' }));
     `;

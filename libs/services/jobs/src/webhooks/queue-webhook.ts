@@ -28,9 +28,7 @@ export async function queueWebhook(
   event: CloudEvent,
 ): Promise<void> {
   const jobId = webhookJobId(webhook, event.id);
-  await orRedisError(
-    queue.add('deliver', { version: 1, webhook, event: fitEvent(event) }, { jobId }),
-  );
+  await orRedisError(queue.add('deliver', { version: 1, webhook, event: fitEvent(event) }, { jobId }));
 }
 
 /**

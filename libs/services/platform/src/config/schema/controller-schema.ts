@@ -2,13 +2,7 @@ import { isValidEndpointPattern } from '@etcd-kloset/etcd';
 import * as z from 'zod';
 import { ENDPOINT_PATTERN_RULE, labelsSchema } from '../definition-schema.ts';
 import { findUrlProblem } from './api-schema.ts';
-import {
-  choiceSchema,
-  filePathSchema,
-  textSchema,
-  integerSchema,
-  booleanSchema,
-} from './scalars.ts';
+import { choiceSchema, filePathSchema, textSchema, integerSchema, booleanSchema } from './scalars.ts';
 
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
