@@ -77,7 +77,7 @@ try {
     ETCD_KLOSET_KEY_FILE: 'owner.key',
   });
   setVariables({ ETCDCTL_ENDPOINTS: cluster.endpoints.join(',') });
-  if (redisProgram === undefined) console.log(runKloset('backup --require-proof'));
+  if (redisProgram === undefined) console.log(runKloset('backup'));
 
   printHeading('3. Start continuous backup on the command line, which needs no services');
   follower = startInBackground('follow --interval 1s --hash-interval 10s --quiet');

@@ -177,7 +177,7 @@ function writeFollowUnit(folder: string): void {
     .replace(/^# Backs up etcd\./, '# Backs up etcd continuously.')
     .replace(/^Description=.*/m, 'Description=Back up etcd continuously')
     .replace(/^Type=oneshot$/m, 'Restart=always\nRestartSec=30')
-    .replace(/ backup --require-proof$/m, ' follow');
+    .replace(/(?<=^ExecStart=\S+) backup$/m, ' follow');
   const followUnitPath = path.join(folder, 'etcd-follow.service');
   writeFileSync(followUnitPath, `${followUnitText}\n[Install]\nWantedBy=multi-user.target\n`);
 }

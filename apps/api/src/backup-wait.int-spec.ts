@@ -73,7 +73,7 @@ await describeWith(requireRedis(), 'a backup request that waits', (program) => {
       'emptied',
       'job.after-data-loss',
       storing({ lastUnambiguousId: '20261124t193145123z-9f86d081' }),
-      'lacks the earlier data',
+      'lacks the data of snapshot 20261124t193145123z-9f86d081',
     ],
     ['forged', 'job.failed', () => Promise.resolve('20261124t193145123z-9f86d081'), 'is not in the store'],
     [

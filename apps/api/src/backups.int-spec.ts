@@ -316,7 +316,7 @@ await describeWith(requireRedis(), 'backups over the API', (program) => {
     await settled('g');
     await until(
       () => listBackupEvents(id),
-      (types) => types.includes('backup.unproven'),
+      (types) => types.includes('backup.committed'),
     );
     expect(await listBackupEvents(id)).toEqual([
       'backup.committed',

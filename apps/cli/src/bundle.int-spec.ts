@@ -103,7 +103,7 @@ await describeWith(requireEtcd(), 'the release archive and the Debian package', 
     async () => {
       const units = path.join(folder, 'a place', `etcd-kloset-${version}-linux-${process.arch}`, 'systemd');
       for (const [name, words] of [
-        ['etcd-backup', 'backup --require-proof'],
+        ['etcd-backup', 'backup'],
         ['etcd-follow', 'follow'],
       ]) {
         const service = readFileSync(path.join(units, `${name}@.service`), 'utf8');

@@ -15,7 +15,7 @@ import {
   reportChangedCluster,
   requestBackup,
   toJobFailure,
-  waitForBackup,
+  waitForStoredSnapshot,
 } from '@etcd-kloset/jobs/internal';
 import {
   type Cluster,
@@ -188,6 +188,7 @@ async function requestBackupAndWait(
       await sleep(REDIS_PAUSE_MS, undefined, { signal });
     }
   }
-  const { snapshot } = await waitForBackup(redis, requestId, { signal });
+  // The change log continues from a doubtful snapshot too, because another one would have the same data.
+  const snapshot = await waitForStoredSnapshot(redis, requestId, { signal });
   return withClusterInStore((storedCluster) => readSummary(storedCluster, snapshot));
 }

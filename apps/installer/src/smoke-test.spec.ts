@@ -54,8 +54,8 @@ describe('the smoke test', () => {
     ]);
   });
 
-  it('fails for an unverified backup', async () => {
-    expect(await runWithJob([committed('unproven')])).toEqual([false, expect.stringMatching(/^FAILED /)]);
+  it('passes for an unverified backup that the services accept because of proof: none', async () => {
+    expect(await runWithJob([committed('unproven')])).toEqual([true, expect.stringContaining('proof: unproven')]);
   });
 
   it.each(['failed', 'delayed'])('fails with the cause when the job stays %s', async (state) => {

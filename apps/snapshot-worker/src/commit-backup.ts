@@ -1,13 +1,5 @@
-import {
-  type BackupResult,
-  emitEventsOnce,
-  deleteChildResults,
-  getBackupOrigin,
-  JobsError,
-  recordArrival,
-  type StoredChunk,
-} from '@etcd-kloset/jobs/internal';
-import { type Cluster, clusterByName, type SnapshotSummary, withWritingEpoch } from '@etcd-kloset/kloset';
+import { type BackupResult, emitEventsOnce, deleteChildResults, getBackupOrigin, JobsError, recordArrival, type StoredChunk, outcomeEvents, toJobFailure } from '@etcd-kloset/jobs/internal';
+import { type Cluster, clusterByName, type SnapshotSummary, withWritingEpoch, judgeBackup } from '@etcd-kloset/kloset';
 import {
   verifyChunkMac,
   commitDraft,
@@ -17,7 +9,7 @@ import {
 } from '@etcd-kloset/backup';
 import { decryptStaged, encryptStaged, buildStagingAad, deriveStagingKey } from '@etcd-kloset/snapshot-io';
 import { getActiveTraceparent, runInSpan } from '@etcd-kloset/platform';
-import { decideBackupOutcome } from './backup-outcome.ts';
+import { toBackupResult } from './backup-result.ts';
 import { type BackupRun } from './context.ts';
 import { publishCommitProgress } from './progress.ts';
 
@@ -54,15 +46,18 @@ export async function commitBackup(run: BackupRun, signal: AbortSignal): Promise
   });
 }
 
-/** Emits the final events of a stored snapshot, and queues its replication. @throws `backup.not-proven` */
+/** Emits the final events of a stored snapshot, and queues its replication. @throws DoubtfulBackupError */
 export async function announceSnapshot(
-  { copies, job, redis, registry }: BackupRun,
+  { copies, job, redis }: BackupRun,
   cluster: Cluster,
   summary: SnapshotSummary,
 ): Promise<BackupResult> {
   const { cluster: clusterName, store: storeName } = job.data;
-  const isProofRequired = (await registry.get(clusterName))?.requireProof ?? false;
-  const { result, events, error } = decideBackupOutcome(job.data, summary, isProofRequired, {
+  const result = toBackupResult(summary, storeName);
+  const error = judgeBackup(summary);
+  if (error !== undefined) await job.updateData({ ...job.data, doubtfulResult: result });
+  const events = outcomeEvents(job.data.backup, result, {
+    error: error && toJobFailure(error),
     origin: getBackupOrigin(job.data),
     source: redis.source,
     traceparent: getActiveTraceparent(),

@@ -20,7 +20,7 @@ spec:
     spec:
       backoffLimit: 2
       activeDeadlineSeconds: 3000
-      # Exit code 3 means that the snapshot is stored but the members disagree. A retry would not change that.
+      # Exit code 3 means that the snapshot is stored but doubtful. A retry would not change that.
       podFailurePolicy:
         rules:
           - action: FailJob
@@ -44,7 +44,7 @@ spec:
           containers:
             - name: backup
               image: etcd-kloset/cli
-              args: [backup, --require-proof, --json]
+              args: [backup, --json]
               env:
                 - { name: ETCD_KLOSET_STORE, value: /var/lib/etcd-kloset/store }
                 - { name: ETCD_KLOSET_CLUSTER, value: prod }

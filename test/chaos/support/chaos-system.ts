@@ -95,7 +95,7 @@ export class ChaosSystem {
       (store: string, at: readonly string[]) =>
       (name: string, i: number): [string, ClusterInput] => {
         const schedule = i === 0 ? { schedule: { cron: '* * * * *' } } : {};
-        const proved = { onlyEndpoints: true, requireProof: i % 2 === 0 };
+        const proved = { onlyEndpoints: true };
         return [name, { store, endpoints: [...at], labels: { team: getTeam(name) }, ...proved, ...schedule }];
       };
     const test = await TestSystem.start({

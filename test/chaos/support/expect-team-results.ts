@@ -18,12 +18,8 @@ export function expectTrueAnswers(ledger: Ledger): void {
     const outcome = ledger.outcomes.get(backup)!;
     // After a power failure, Redis may no longer know a result that it had reported, and the backup runs again.
     if (outcome.state === 'lost' || ledger.mayBeLost({ sentAt: answeredAt - 1000, answeredAt })) continue;
-    const expected =
-      outcome.state !== 'committed'
-        ? 'job.failed'
-        : ledger.reported.get(outcome.snapshot!)!.proof === 'proven'
-          ? outcome.snapshot
-          : 'job.unverified';
+    const failureCode = outcome.snapshot === undefined ? 'job.failed' : 'job.unverified';
+    const expected = outcome.state === 'committed' ? outcome.snapshot : failureCode;
     expect({ backup, verdict }).toEqual({ backup, verdict: expected });
   }
 }

@@ -87,7 +87,7 @@ export class Ledger {
   /** Records the job's outcome if it has finished, and returns whether it has. */
   resolve(id: string, job: JobAnswer): boolean {
     if (job.state !== 'committed' && job.state !== 'failed' && job.state !== 'cancelled') return false;
-    if (job.state === 'committed') this.report(job.result!);
+    if (job.result !== undefined) this.report(job.result);
     const { code } = job.error ?? {};
     if (job.state !== 'committed' && code === undefined)
       throw new Error(`job ${job.id} failed without a code`);

@@ -80,7 +80,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
           ...named(HANDED_OVER, slow),
           away: { store: 'main', endpoints: [`127.0.0.1:${closedPort!}`] },
           followed: { ...definition(small), store: 'other', follow: '1m' },
-          pair: { ...definition(pair), requireProof: true },
+          pair: definition(pair),
         },
         limits: { drain: '1s' },
       },
@@ -227,7 +227,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
       expect(data).toMatchObject({ cluster: 'followed', store: 'other', after: revision - 1 });
     });
 
-    it('fails if a required proof is missing, but still stores the snapshot and emits backup.unproven', async () => {
+    it('fails if the members cannot verify it, but still stores the snapshot and emits backup.unproven', async () => {
       await pair.members[1]!.stop();
       const backup = await add('pair');
       await expect(backup.result()).rejects.toThrow('[backup.not-proven]');
@@ -236,7 +236,7 @@ await describeWith(requireEtcd('3.5'), 'a backup by workers', () => {
         if (subject === 'pair') types.push(type);
         return subject === 'pair' && type === 'backup.unproven';
       });
-      // The final event must be the failure, which the API emits.
+      // The final event must be the failure.
       expect(types).not.toContain('backup.committed');
       const { snapshot } = stored.data as { snapshot: string };
       const main = storeArguments(system.stores['main']!);

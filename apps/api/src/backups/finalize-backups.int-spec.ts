@@ -1,16 +1,7 @@
+import { DoubtfulBackupError } from '@etcd-kloset/kloset';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import {
-  backupsQueue,
-  connectRedis,
-  drainWorker,
-  type JobQueue,
-  JobsError,
-  keys,
-  openQueue,
-  openWorker,
-  type RedisHandle,
-} from '@etcd-kloset/jobs/internal';
+import { backupsQueue, connectRedis, drainWorker, type JobQueue, JobsError, keys, openQueue, openWorker, type RedisHandle, type BackupResult } from '@etcd-kloset/jobs/internal';
 import { createLogger, startTelemetry, type Telemetry } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { sampleBackupResult } from '../spec-support/backup-worker.ts';
@@ -43,12 +34,13 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
   afterEach(() => telemetry.shutdown());
 
   /** Runs a job, then finalizes it concurrently as two replicas would, and once more later. */
-  async function settleTwice(work: () => ReturnType<typeof sampleBackupResult>): Promise<string> {
+  async function settleTwice(work: () => BackupResult, doubtfulResult?: BackupResult): Promise<string> {
     const backup = randomUUID();
     const data = {
       ...({ version: 1, backup, cluster: 'prod', store: 'main', step: 'read', trigger: 'schedule' } as const),
       requestedAt: new Date().toISOString(),
       attempt: randomUUID(),
+      doubtfulResult,
     };
     await queue.add('backup', data, { jobId: backup });
     const worker = openWorker(redis, QUEUE, () => Promise.resolve().then(work));
@@ -71,7 +63,7 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
 
   it('is reported, counted and logged once, however often it is finalized', async () => {
     const backup = await settleTwice(() => sampleBackupResult('prod', SNAPSHOT, 'unproven'));
-    expect(await eventTypes(backup)).toEqual(['backup.committed', 'backup.unproven']);
+    expect(await eventTypes(backup)).toEqual(['backup.unproven', 'backup.committed']);
     expect(await telemetry.renderPrometheusMetrics()).toMatch(
       /kloset_backups_total\{store="main",outcome="committed",proof="unproven"\} 1\n/,
     );
@@ -92,6 +84,20 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
         duration_ms: 5,
       }),
     ]);
+  });
+
+  it('is counted as failed, but not recorded as a second problem, if its snapshot is doubtful', async () => {
+    const backup = await settleTwice(
+      () => {
+        throw new DoubtfulBackupError('backup.not-proven', 'It is not verified.');
+      },
+      sampleBackupResult('prod', SNAPSHOT, 'unproven'),
+    );
+    expect(await eventTypes(backup)).toEqual(['backup.unproven', 'backup.failed']);
+    expect(await telemetry.renderPrometheusMetrics()).toMatch(
+      /kloset_backups_total\{store="main",outcome="failed",proof="unproven"\} 1\n/,
+    );
+    expect(await redis.client.hget(keys.kept(redis.prefix, 'main'), 'backup prod')).toBeNull();
   });
 
   it('is counted by its error code and logged with advice if it failed', async () => {

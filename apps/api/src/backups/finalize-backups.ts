@@ -131,7 +131,8 @@ export async function finalizeBackup(
   const { redis, staging } = context;
   const { backup: backupId, cluster, store, attempt } = job.data;
   const { result, error, events } = await backupOutcome(redis, job, state);
-  if (error !== undefined && error.code !== 'backup.cancelled') {
+  // A doubtful snapshot opens its own problem, so its failure is not recorded as a second one.
+  if (error !== undefined && result === undefined && error.code !== 'backup.cancelled') {
     const finishedAt = new Date(job.finishedOn ?? Date.now()).toISOString();
     const failingSince = isScheduled(job.data) ? finishedAt : undefined;
     await recordFailedBackup(redis, store, {
@@ -146,7 +147,7 @@ export async function finalizeBackup(
   // If this replica dies after the marker, `startUnblockedBackups` and the sweep of the staging area do the rest.
   if (await markFinalized(redis, backupId)) {
     if (error === undefined) logAndCountCommitted(context, job.data, result);
-    else logAndCountFailed(context, job.data, error);
+    else logAndCountFailed(context, job.data, error, result);
   }
   await new ClusterBackupQueue(redis, queue, job.data).startNextIfReady();
   if (attempt !== undefined) await staging.endAttempt(backupId, attempt);
@@ -178,9 +179,10 @@ function logAndCountFailed(
   { log, metrics }: FinalizeContext,
   { backup: backupId, cluster, store, trigger }: BackupJob,
   failure: JobFailure,
+  doubtfulResult: BackupResult | undefined,
 ): void {
   const isCancelled = failure.code === 'backup.cancelled';
-  metrics.backups.add(1, { store, outcome: isCancelled ? 'cancelled' : 'failed', proof: 'none' });
+  metrics.backups.add(1, { store, outcome: isCancelled ? 'cancelled' : 'failed', proof: doubtfulResult?.proof ?? 'none' });
   if (!isCancelled) metrics.backupFailures.add(1, { code: failure.code });
   const logFields = { backup: backupId, cluster, store, trigger };
   if (isCancelled) log.info('A backup was cancelled.', logFields);

@@ -33,11 +33,11 @@ describe('a backup that a caller waits for', () => {
   });
 
   it.each([
-    [{ proof: 'unproven' }, 'job.unverified', '(unproven): no reason is known.'],
-    [{ proof: 'mismatch', proofReason: 'b differs' }, 'job.unverified', '(mismatch): b differs'],
-    [{ proof: 'proven', lastUnambiguousId: EARLIER_ID }, 'job.after-data-loss', 'lacks the earlier data'],
-    [{ proof: 'unproven', lastUnambiguousId: EARLIER_ID }, 'job.after-data-loss', 'lacks the earlier data'],
-    [{ proof: 'mismatch', lastUnambiguousId: EARLIER_ID }, 'job.after-data-loss', 'lacks the earlier data'],
+    [{ proof: 'unproven' }, 'job.unverified', 'not verified: no reason is known.'],
+    [{ proof: 'mismatch', proofReason: 'b differs' }, 'job.unverified', 'corrupt member: b differs'],
+    [{ proof: 'proven', lastUnambiguousId: EARLIER_ID }, 'job.after-data-loss', 'etcd has lost its data'],
+    [{ proof: 'unproven', lastUnambiguousId: EARLIER_ID }, 'job.after-data-loss', 'etcd has lost its data'],
+    [{ proof: 'mismatch', lastUnambiguousId: EARLIER_ID }, 'job.after-data-loss', 'etcd has lost its data'],
   ] as const)('is refused with the record %j', async (snapshot, code, message) => {
     await expect(judge(await putRecord(snapshot))).rejects.toMatchObject({
       code,

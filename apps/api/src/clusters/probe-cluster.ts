@@ -57,7 +57,10 @@ function diagnoseProofSetting(proof: ClusterDefinition['proof']): Diagnosis {
     field: 'proof',
     code: 'job.unverified',
     message: `No backup can be verified, because the setting "proof": "${proof}" asks too few members for their hashes.`,
-    advice: 'Remove that setting. Only a verified backup counts for the RPO.',
+    advice:
+      proof === 'none'
+        ? 'Remove that setting, unless a proxy hides the members.'
+        : 'Remove that setting. With it, every backup of this cluster fails.',
   };
 }
 

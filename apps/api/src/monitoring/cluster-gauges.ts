@@ -1,11 +1,4 @@
-import {
-  type ClusterEvidence,
-  getRpoState,
-  hasNoRestoreBlockingProblem,
-  listProblemMetricSamples,
-  type ProblemList,
-  assessHealth,
-} from '@etcd-kloset/health';
+import { type ClusterEvidence, getRpoState, hasNoRestoreBlockingProblem, listProblemMetricSamples, type ProblemList, assessHealth, showsCorruptMember } from '@etcd-kloset/health';
 import { type Metrics, type RegisteredCluster } from '@etcd-kloset/platform';
 import { mapWithYields } from '@etcd-kloset/timing';
 import { type Assessment } from '../problems/problems.service.ts';
@@ -81,7 +74,7 @@ export function registerClusterGauges(
     metrics.changeLogLagLimit.observe(createClusterSampler(({ follower }) => toSeconds(follower?.maxLagMs))),
     metrics.snapshotMismatch.observe(async () =>
       (
-        await createClusterSampler(({ backups }) => backups?.latest && backups.latest.proof === 'mismatch')()
+        await createClusterSampler(({ backups }) => backups?.latest && showsCorruptMember(backups.latest))()
       ).map(({ value, labels }) => ({
         value,
         labels: { cluster: labels.cluster },

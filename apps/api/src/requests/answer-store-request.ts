@@ -1,4 +1,4 @@
-import { type CloudEvent, failureToError, followBackup, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { failureToError, type RedisHandle, waitForStoredSnapshot } from '@etcd-kloset/jobs/internal';
 import { type Cluster, type JournalObject, parseIdTime, DEFAULT_KEEP_FOR_MS } from '@etcd-kloset/kloset';
 import { type RegisteredCluster } from '@etcd-kloset/platform';
 import { answerBackupRequest, findOpenBackupRequest } from '@etcd-kloset/tasks';
@@ -31,15 +31,10 @@ export async function answerStoreRequest(
       // Any writer of the cluster can choose the actor's name, so it must not pass for a local API key.
       requestedBy: `store:${request.actor}`.slice(0, 100),
     });
-    for await (const event of followBackup(redis, requestId, { signal })) {
-      if (event.type === 'backup.committed')
-        return (event as CloudEvent<'backup.committed'>).data.result.snapshot;
-      if (event.type === 'backup.failed')
-        throw failureToError((event as CloudEvent<'backup.failed'>).data.error);
-    }
-    throw failureToError({
-      code: 'job.interrupted',
-      message: 'The API stopped before the backup had ended.',
+    // The requester judges the snapshot.
+    return waitForStoredSnapshot(redis, requestId, { signal }).catch((error: unknown) => {
+      if (!signal.aborted) throw error;
+      throw failureToError({ code: 'job.interrupted', message: 'The API stopped before the backup had ended.' });
     });
   });
 }

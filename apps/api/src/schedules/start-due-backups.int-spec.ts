@@ -1,12 +1,5 @@
 import { mock } from 'node:test';
-import {
-  clusterByName,
-  DEFAULT_POLICY,
-  encryptRecord,
-  newTimestampedId,
-  recordPolicy,
-  snapshotRecordName,
-} from '@etcd-kloset/kloset';
+import { clusterByName, DEFAULT_POLICY, encryptRecord, newTimestampedId, recordPolicy, snapshotRecordName, DoubtfulBackupError } from '@etcd-kloset/kloset';
 import { createMemoryStorage, newStore, type NewStore, sampleSummary } from '@etcd-kloset/kloset/testing';
 import { JobsError, keys, readRequestState, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type RegisteredCluster } from '@etcd-kloset/platform';
@@ -111,15 +104,21 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
 
     /** Runs the one waiting backup at once. */
     async function finish(
-      outcome: 'proven' | 'unproven' | 'staging.too-large' | 'backup.cancelled',
+      outcome: 'proven' | 'doubtful' | 'staging.too-large' | 'backup.cancelled',
     ): Promise<void> {
       const [job, ...others] = await listWaiting();
       expect(others).toEqual([]);
       if (await job!.isDelayed()) await job!.promote();
+      const result = sampleBackupResult('nightly', newTimestampedId(new Date()));
+      if (outcome === 'doubtful') await job!.updateData({ ...job!.data, doubtfulResult: result });
       const worker = startFakeSnapshotWorker({ redis }, 'main', () =>
-        outcome === 'proven' || outcome === 'unproven'
-          ? Promise.resolve(sampleBackupResult('nightly', newTimestampedId(new Date()), outcome))
-          : Promise.reject(new JobsError(outcome, 'It failed.')),
+        outcome === 'proven'
+          ? Promise.resolve(result)
+          : Promise.reject(
+              outcome === 'doubtful'
+                ? new DoubtfulBackupError('backup.after-data-loss', 'It is doubtful.')
+                : new JobsError(outcome, 'It failed.'),
+            ),
       );
       await pollUntil(async () => ['failed', 'completed'].includes(await job!.getState()));
       await worker.stop();
@@ -146,12 +145,10 @@ await describeWith(requireRedis(), 'a due time of a schedule', (program) => {
       expect(await listWaiting()).toHaveLength(1);
     });
 
-    it('for two more backups if its snapshot is unverified', async () => {
-      for (const count of [1, 1, 0]) {
-        await finish('unproven');
-        await lookNow();
-        expect(await listWaiting()).toHaveLength(count);
-      }
+    it('unless its backup has stored a doubtful snapshot', async () => {
+      await finish('doubtful');
+      await lookNow();
+      expect(await listWaiting()).toEqual([]);
     });
 
     it('unless its backup is cancelled', async () => {

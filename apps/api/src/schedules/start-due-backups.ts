@@ -26,15 +26,13 @@ import { computeJitterDelayMs } from './due-times.ts';
 type ScheduledCluster = RegisteredCluster & { readonly schedule: ClusterSchedule };
 
 const REPEAT_BACK_OFF: BackOff = { firstMs: MINUTE_MS, mostMs: 10 * MINUTE_MS };
-/** A cluster that can never be verified must not fill its store, so few repetitions follow an unverified snapshot. */
-const MAX_REPETITIONS_FOR_PROOF = 2;
 
 /** What Redis remembers about a cluster's schedule. */
 interface ScheduleState {
   readonly times?: string;
   /** Due times before this one need no further backup, because they were already queued or belong to a previous schedule. */
   readonly since?: string;
-  /** The id of the backup for the last due time. It is empty once that backup has succeeded. */
+  /** The id of the backup for the last due time. It is empty once that backup has stored a snapshot. */
   readonly backup?: string;
   /** How often that backup has been repeated. */
   readonly repetitions?: string;
@@ -51,7 +49,7 @@ export interface SchedulerContext {
 }
 
 /**
- * Queues a cluster's due snapshots, and repeats the last one until it succeeds. Redis only remembers which times were
+ * Queues a cluster's due snapshots, and repeats the last one until it is stored. Redis only remembers which times were
  * queued, and the store decides once a time was missed or Redis has lost its data. Replicas may run this concurrently,
  * because each due time and each repetition maps to one request id.
  */
@@ -116,7 +114,7 @@ export async function startExtraScheduledBackup(
   await saveScheduleState(redis, cluster.name, { backup, repetitions: '0' });
 }
 
-/** Queues a repetition of the last scheduled backup, with a growing pause, unless that backup has succeeded or was cancelled. */
+/** Queues a repetition of the last scheduled backup, with a growing pause, unless that backup has stored a snapshot or was cancelled. */
 async function repeatUnlessSucceeded(
   redis: RedisHandle,
   queue: BackupsQueue,
@@ -129,7 +127,7 @@ async function repeatUnlessSucceeded(
   const outcome = await lookUpBackupOutcome(redis, { backup, store, source: redis.source });
   if (outcome === 'running') return;
   const repetitions = Number(repetitionsText);
-  if (outcome !== 'unknown' && !outcome.events.some((event) => callsForRepetition(event, repetitions)))
+  if (outcome !== 'unknown' && !outcome.events.some(callsForRepetition))
     return saveScheduleState(redis, name, { backup: '' });
   const dueAtMs =
     outcome === 'unknown' ? +now : outcome.endedAt + backOffMs(REPEAT_BACK_OFF, repetitions + 1);
@@ -143,12 +141,11 @@ async function repeatUnlessSucceeded(
   await saveScheduleState(redis, name, { backup: repetition.backup, repetitions: `${repetitions + 1}` });
 }
 
-function callsForRepetition(event: CloudEvent, repetitions: number): boolean {
-  if (event.type === 'backup.unproven') return repetitions < MAX_REPETITIONS_FOR_PROOF;
-  return (
-    event.type === 'backup.failed' &&
-    (event as CloudEvent<'backup.failed'>).data.error.code !== 'backup.cancelled'
-  );
+/** A doubtful snapshot is not repeated, because a cluster that can never be verified would fill its store. */
+function callsForRepetition(event: CloudEvent): boolean {
+  if (event.type !== 'backup.failed') return false;
+  const { error, snapshot } = (event as CloudEvent<'backup.failed'>).data;
+  return snapshot === undefined && error.code !== 'backup.cancelled';
 }
 
 /**

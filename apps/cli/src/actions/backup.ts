@@ -1,7 +1,6 @@
 import { EtcdError } from '@etcd-kloset/etcd';
 import { DISTRIBUTIONS } from '@etcd-kloset/hosts/distributions';
-import { DEFAULT_KEEP_FOR_MS } from '@etcd-kloset/kloset';
-import { requireProof } from '@etcd-kloset/backup';
+import { DEFAULT_KEEP_FOR_MS, judgeBackup } from '@etcd-kloset/kloset';
 import { type ChangeLogGap } from '@etcd-kloset/change-log';
 import { type backupOptions } from '../commands/backup.ts';
 import { type Action, type Invocation } from '../commands/command.ts';
@@ -40,10 +39,10 @@ export const backup: Action<typeof backupOptions> = async (invocation) => {
   }).catch(async (error: unknown) => {
     throw (await findSqliteDatastoreError(error, options)) ?? error;
   });
-  const isProofRequired = options.requireProof === true;
-  const exitCode = reportBackupResult(summary, report, stageTimer, { isProofRequired });
-  if (isProofRequired && exitCode === 0) requireProof(summary);
-  return changeLogGaps.length > 0 ? 3 : exitCode;
+  reportBackupResult(summary, report, stageTimer);
+  const failure = judgeBackup(summary);
+  if (failure !== undefined) throw failure;
+  return changeLogGaps.length > 0 ? 3 : 0;
 };
 
 /**

@@ -1,13 +1,7 @@
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
-import {
-  describeNameTimeZone,
-  type FileOutcome,
-  type ImportedFile,
-  importFolder,
-  importSnapshot,
-  type SnapshotTime,
-} from '@etcd-kloset/backup';
+import { describeNameTimeZone, type FileOutcome, type ImportedFile, importFolder, importSnapshot, type SnapshotTime, type ImportFlaws } from '@etcd-kloset/backup';
+import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { parseTimeZone } from '../options/value-parsers.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type importOptions } from '../commands/import.ts';
@@ -59,7 +53,7 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
     }),
   );
   // Only folder imports skip known snapshots, so a single file always yields a result.
-  const { summary, madeAt: snapshotTimeInfo, packing: compressionFormat } = importResult as ImportedFile;
+  const { summary, madeAt: snapshotTimeInfo, packing: compressionFormat, flaws } = importResult as ImportedFile;
   if (snapshotTimeInfo.from !== 'option')
     report.note(`the time of ${filePathOrStdinLabel} is ${summary.time}, ${snapshotTimeInfo.how}`);
   warnIfUtcWasAssumed([snapshotTimeInfo], invocation);
@@ -76,8 +70,20 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
     () => formatBackupOrImportResult(summary, snapshotTimeInfo.how),
     () => formatSnapshotTitle(summary),
   );
-  return 0;
+  return getExitCodeOfFile({ summary, flaws });
 };
+
+/** No members can verify a file, so only its checksum and a loss of data make it doubtful. */
+function getExitCodeOfFile({
+  summary,
+  flaws,
+}: {
+  readonly summary?: SnapshotSummary;
+  readonly flaws?: ImportFlaws | undefined;
+}): ExitCode {
+  if (flaws?.isCorrupt === true || summary?.lastUnambiguousId !== undefined) return 3;
+  return flaws?.hasSkippedEntries === true ? 5 : 0;
+}
 
 /** The settings that are the same for a single file and for a folder. */
 function buildCommonImportOptions({ options, report, signal, ask }: ImportInvocation) {
@@ -139,8 +145,7 @@ async function importFromFolder(folder: string, invocation: ImportInvocation): P
       onFile: (file, { at: fileNumber, of: fileCount }) =>
         report.note(`${fileNumber} of ${fileCount}: ${file}`),
       onOutcome: (outcome) => {
-        if (outcome.state === 'failed') report.warn(formatProblem(outcome));
-        else if (outcome.state === 'passed-over') report.note(formatProblem(outcome));
+        if ('error' in outcome) report.warn(formatProblem(outcome));
       },
     });
     return { cluster: name, outcomes };
@@ -173,9 +178,9 @@ async function importFromFolder(folder: string, invocation: ImportInvocation): P
         : []),
     ].join('\n'),
   );
-  return fileCountsByOutcome.failed > 0 || fileCountsByOutcome.imported + fileCountsByOutcome.present === 0
-    ? 1
-    : 0;
+  if (fileCountsByOutcome.failed > 0 || fileCountsByOutcome.imported + fileCountsByOutcome.present === 0) return 1;
+  const exitCodes = outcomes.map((outcome) => ('error' in outcome ? 5 : getExitCodeOfFile(outcome)));
+  return ([3, 5] as const).find((code) => exitCodes.includes(code)) ?? 0;
 }
 
 function formatProblem({ state, error }: Extract<FileOutcome, { error: unknown }>): string {

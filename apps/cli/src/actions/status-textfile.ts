@@ -1,3 +1,4 @@
+import { listOutvotedMembers } from '@etcd-kloset/kloset';
 import { randomBytes } from 'node:crypto';
 import { chmod, rename, rm, writeFile } from 'node:fs/promises';
 import {
@@ -53,7 +54,7 @@ const METRICS: readonly Metric[] = [
   {
     name: 'kloset_snapshot_mismatch',
     help: '1 when the newest snapshot of the cluster differs from the hash of a member, 0 otherwise.',
-    readClusterValue: ({ newest }) => newest && newest.proof === 'mismatch',
+    readClusterValue: ({ newest }) => newest && (newest.proof === 'mismatch' || listOutvotedMembers(newest).length > 0),
   },
   {
     name: 'kloset_drill_timestamp_seconds',

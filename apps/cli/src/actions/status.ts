@@ -314,7 +314,7 @@ function formatClusters(clusters: readonly ClusterState[], now: Date): string {
         health.status,
         restorable === undefined
           ? '-'
-          : `${restorable.id}${restorable.proof === 'proven' ? '' : ' (import)'}`,
+          : `${restorable.id}${restorable.proof === 'proven' ? '' : restorable.source === 'file' ? ' (import)' : ' (proof: none)'}`,
         restorable === undefined ? '-' : formatTime(restorable.time),
         ageMs === undefined ? '-' : formatDuration(Math.max(0, ageMs)),
         state,

@@ -1,7 +1,6 @@
 import { type TimedStage } from '@etcd-kloset/snapshot-io';
 import { listEncryptionKeyNotes } from '@etcd-kloset/restore';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
-import { type ExitCode } from '../commands/command.ts';
 import { toSnapshotDocument } from '../output/snapshot-json.ts';
 import { type Report } from '../output/report.ts';
 import { formatBackupOrImportResult, formatSnapshotTitle } from '../output/snapshot-text.ts';
@@ -23,37 +22,18 @@ export function createStageTimer(): StageClock {
   };
 }
 
-/**
- * Prints the result of a backup, warns if it is not verified, and returns the exit code.
- *
- * @param options.isProofRequired omit the warning, because the caller throws an error for an unverified snapshot
- */
+/** Prints the snapshot that a backup has stored. */
 export function reportBackupResult(
   summary: SnapshotSummary,
   report: Report,
   { stages: durationMsByStage }: StageClock,
-  { isProofRequired = false }: { readonly isProofRequired?: boolean } = {},
-): ExitCode {
+): void {
   printEncryptionKeyNotes(summary, report);
   report.answer(
     { ...toSnapshotDocument(summary), stages: durationMsByStage },
     () => formatBackupOrImportResult(summary),
     () => formatSnapshotTitle(summary),
   );
-  if (summary.proof === 'mismatch') {
-    report.warnLoudly([
-      `The members of ${summary.cluster} do not agree: this cluster is corrupt.`,
-      summary.proofReason ?? '',
-      `Snapshot ${summary.id} is stored, but it has the data of one member, which may be the corrupt one.`,
-      'Keep the older snapshots. Compare the members with `etcdctl endpoint hashkv --cluster`: one that differs from all',
-      'others is most likely the corrupt one. Inspect the data before you replace a member.',
-    ]);
-    return 3;
-  }
-  if (summary.proof === 'unproven' && summary.source === 'cluster' && !isProofRequired) {
-    report.warn(`snapshot ${summary.id} is unverified: ${summary.proofReason ?? 'unknown reason'}`);
-  }
-  return 0;
 }
 
 /** @throws UsageError if `--attach-root` is given without `--attach-preset` */

@@ -1,9 +1,4 @@
-import {
-  clusterByName,
-  EXTRA_BASE_FULL_EVERY_MS,
-  EXTRA_BASE_LABELS,
-  type SnapshotSummary,
-} from '@etcd-kloset/kloset';
+import { clusterByName, EXTRA_BASE_FULL_EVERY_MS, EXTRA_BASE_LABELS, type SnapshotSummary, judgeBackup } from '@etcd-kloset/kloset';
 import { followCluster } from '@etcd-kloset/change-log';
 import { type Invocation } from '../commands/command.ts';
 import { type followOptions } from '../commands/follow.ts';
@@ -56,6 +51,9 @@ export async function followUntilStopped(
       answer: (_document, text, brief = text) => report.note(`${brief()} is stored`),
     };
     reportBackupResult(summary, oneLineReporter, stageTimer);
+    // The change log continues from a doubtful snapshot too, because another one would have the same data.
+    const failure = judgeBackup(summary);
+    if (failure !== undefined) report.warn(failure.message);
     return summary;
   };
   const endTuning = tuneCollectorForFollower();

@@ -11,7 +11,7 @@ import { PROOF_LABELS } from '../output/snapshot-text.ts';
 
 type OptionName = keyof typeof backupOptions;
 
-/** The cluster's definition decides everything else. The services always require a proof. */
+/** The cluster's definition decides everything else. */
 const REQUEST_OPTIONS: readonly OptionName[] = [
   ...(['api', 'apiKeyFile', 'cluster', 'retryTimeout', 'json', 'quiet'] as const),
   ...(['label', 'keepFor', 'requireProof'] as const),

@@ -43,7 +43,7 @@ export const backupOptions = {
   proof: withDefault(
     choiceOption(
       'SCOPE',
-      "which members verify the snapshot's hash: all voters, only the source member, or none",
+      "which members verify the snapshot's hash: all voters, the source member, or none to accept it unverified",
       ['all', 'source', 'none'],
     ),
     'all',
@@ -56,7 +56,7 @@ export const backupOptions = {
   verifyChangeLog: flagOption(
     "if `follow` runs for this cluster: compare the recent change log with etcd's history",
   ),
-  requireProof: flagOption('fail if the snapshot could not be verified (it is still stored)'),
+  requireProof: flagOption('fail if the snapshot could not be verified, which is the default'),
   keepFor: valueOption(
     'TIME',
     'keep this snapshot for so long, regardless of the retention rules (default: 7d on a host of `setup`)',
@@ -86,10 +86,10 @@ hash with the hashes that the members report. A writer key is sufficient. The co
 ETCDCTL_* variables are those of etcdctl. Without them, --attach-preset also supplies the endpoint and the
 certificates of this host's member.
 
-With --api, it requests a backup from the services instead, and succeeds once that is stored and verified.
+With --api, it requests a backup from the services instead, and waits for the result.
 
-Exit code 3 means that the snapshot is stored, but the members disagree with each other or with the change
-log.`,
+Exit code 3 means that the snapshot is stored, but it is not verified, follows an unconfirmed loss of data, or
+differs from the change log.`,
   arguments: [],
   options: backupOptions,
   examples: [

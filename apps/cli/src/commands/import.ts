@@ -42,7 +42,10 @@ archive, whose other files become attachments. Truncated files are rejected.
 
 The snapshot time is read from the file names that k3s, RKE2, Gardener, OpenShift and common scripts use.
 From a folder, all snapshots are imported, the oldest first, except those that the store already has.
-Imported snapshots are always unverified, because there is no cluster to compare them with.`,
+Imported snapshots are always unverified, because there is no cluster to compare them with.
+
+Exit code 5 means that a file of the folder or the archive was skipped. Exit code 3 means that a stored
+snapshot differs from its checksum, or follows a loss of data.`,
   arguments: [
     { name: 'FILE', about: 'a snapshot file, a folder of them, or - for standard input', completes: 'file' },
   ],

@@ -16,8 +16,22 @@ const USAGE_CODES: ReadonlySet<string> = new Set([
   'restore.bad-bump',
 ]);
 
+/** The failures of a backup whose snapshot is stored, as the store and the API name them. They have exit code 3. */
+const DOUBTFUL_BACKUP_CODES: ReadonlySet<string> = new Set([
+  'backup.after-data-loss',
+  'backup.mismatch',
+  'backup.not-proven',
+  'job.after-data-loss',
+  'job.unverified',
+]);
+
+export function isDoubtfulBackupFailure(error: unknown): boolean {
+  return isKlosetError(error) && DOUBTFUL_BACKUP_CODES.has(error.code);
+}
+
 export function exitCodeForError(error: unknown): number {
   if (error instanceof Interrupted) return error.exitCode;
+  if (isDoubtfulBackupFailure(error)) return 3;
   return isKlosetError(error) && USAGE_CODES.has(error.code) ? 2 : 1;
 }
 

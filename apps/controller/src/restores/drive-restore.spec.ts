@@ -207,9 +207,18 @@ describe('a failed RestoreRun', () => {
     expectOutcome(cluster, 'Unchanged', 'kubernetes.refused');
   });
 
-  it.each(['unproven', 'mismatch'])('writes no key of a tenant if its safety backup is %s', async (proof) => {
+  it.each(['StatefulSet', 'Kamaji'] as const)('accepts a doubtful safety backup of a %s', async (kind) => {
+    const cluster = await approveRun(kind);
+    const error = { code: 'backup.after-data-loss', message: 'It is doubtful.' };
+    cluster.api.jobFault = (id) => (id === 'final-backup' ? undefined : { state: 'failed', error });
+    await cluster.drive();
+    expectOutcome(cluster, 'Restored');
+    expect([...cluster.api.pins.keys()]).toEqual(['safety-backup']);
+  });
+
+  it('writes no key of a tenant if its safety backup has stored no snapshot', async () => {
     const cluster = await approveRun('Kamaji');
-    cluster.api.proof = proof;
+    cluster.api.jobFault = (id) => (id === 'safety-backup' ? { state: 'cancelled', result: undefined } : undefined);
     await cluster.drive();
     expectOutcome(cluster, 'RolledBack', 'restore-run.no-backup');
     expect(cluster.api.tickets).toHaveLength(1);

@@ -164,7 +164,7 @@ function* listFinalStatusNotes(status: RestoreStatus, outcome: keyof typeof OUTC
   } else if (outcome === 'Restored' && status.volumes?.some(({ old }) => old !== undefined) === true) {
     yield `There is no safety backup. The claims with the label ${GROUP}/plan=${status.plan!.id} keep the earlier data.`;
   }
-  if (outcome === 'RolledBack' && hasStepStarted(status, 'AwaitBackup') && finalBackup?.proof !== 'proven')
+  if (outcome === 'RolledBack' && hasStepStarted(status, 'AwaitBackup') && finalBackup?.phase !== 'Complete')
     yield 'No verified backup confirms that etcd is healthy again.';
   if (releasedVolumes !== undefined)
     yield `These volumes have no claim, and stay until you delete them: ${releasedVolumes.join(', ')}.`;

@@ -10,13 +10,10 @@ function finish(job: object): NextStatus {
 
 describe('a BackupRun whose job has ended', () => {
   it.each([
-    ['proven', 'Complete', undefined],
-    ['unproven', 'Complete', undefined],
-    ['mismatch', 'Failed', 'backup.mismatch'],
-  ])('records the proof %s, and is %s', (proof, phase, code) => {
-    const { error, ...status } = finish({ state: 'committed', result: { ...RESULT, proof } });
-    expect(status).toEqual({ ...RESULT, proof, phase, finishedAt: NOW.toISOString() });
-    expect(error?.code).toBe(code);
+    ['committed', 'Complete'],
+    ['failed', 'Failed'],
+  ])('records the stored snapshot of a %s job, and is %s', (state, phase) => {
+    expect(finish({ state, result: RESULT })).toMatchObject({ ...RESULT, phase, finishedAt: NOW.toISOString() });
   });
 
   it.each([

@@ -15,23 +15,14 @@ export function toFailedStatus(
   return { ...status, phase: 'Failed', error, finishedAt: now.toISOString() };
 }
 
+/** The job's state is the verdict. A failed run also names its snapshot, if that is stored but doubtful. */
 export function toFinalStatus(status: Omit<RunStatus, 'conditions'>, job: JobView, now: Date): NextStatus {
-  const { result, error } = job;
-  if (job.state !== 'committed' || result === undefined) {
-    const cancellationError = { code: 'job.cancelled', message: 'The backup was cancelled.' };
-    return toFailedStatus(status, error ?? cancellationError, now);
-  }
-  const { snapshot, revision, proof } = result;
-  const statusWithSnapshot = { ...status, snapshot, revision, proof };
-  if (proof === 'mismatch')
-    return toFailedStatus(
-      statusWithSnapshot,
-      {
-        code: 'backup.mismatch',
-        message: 'The snapshot was stored, but verification found that the etcd members hold different data.',
-        advice: 'The cluster may be corrupt. Investigate before you make any other change to it.',
-      },
-      now,
-    );
-  return { ...statusWithSnapshot, phase: 'Complete', finishedAt: now.toISOString() };
+  const { state, result, error = { code: 'job.cancelled', message: 'The backup was cancelled.' } } = job;
+  const statusWithSnapshot = {
+    ...status,
+    ...(result && { snapshot: result.snapshot, revision: result.revision, proof: result.proof }),
+  };
+  return state === 'committed' && result !== undefined
+    ? { ...statusWithSnapshot, phase: 'Complete', finishedAt: now.toISOString() }
+    : toFailedStatus(statusWithSnapshot, error, now);
 }

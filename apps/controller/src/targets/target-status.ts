@@ -223,7 +223,7 @@ function buildProtectedCondition(
   // resource in every round.
   const backupDescription =
     newestVerified === undefined
-      ? `${newestSnapshot!.time} was imported`
+      ? `${newestSnapshot!.time} was ${registeredCluster.proof === 'none' ? 'taken with proof: none' : 'imported'}`
       : `${newestVerified.time} is verified`;
   return {
     type,

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { isOngoingCriticalProblem, readStoreStatus, type StoreStatus } from '@etcd-kloset/health';
 import { drillSnapshot, findDrillTools, recordTestRestore } from '@etcd-kloset/drill';
 import { formatCount, formatNameList, isKlosetError } from '@etcd-kloset/errors';
-import { type Cluster, findNewestSnapshot, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type Cluster, findNewestSnapshot, type SnapshotSummary, judgeBackup } from '@etcd-kloset/kloset';
 import { hasFailed, runOnAll } from '@etcd-kloset/recover';
 import { openSnapshot, restoreToFile, withPlaintextFolder } from '@etcd-kloset/restore';
 import { pollUntil } from '@etcd-kloset/timing';
@@ -96,19 +96,22 @@ export async function startAndTestUnits(
 }
 
 function findNewestVerifiedSnapshot(cluster: Cluster): Promise<SnapshotSummary | undefined> {
-  return findNewestSnapshot(cluster, ({ proof }) => proof === 'proven');
+  return findNewestSnapshot(cluster, (summary) => judgeBackup(summary) === undefined);
 }
 
 async function testBackup({ hosts }: Plan, cluster: Cluster): Promise<Outcome> {
   const { name, operations, program } = hosts[0]!;
   const earlierBackup = await findNewestVerifiedSnapshot(cluster);
-  await operations.startUnit(serviceName('backup'));
+  // The unit would only repeat the failure of this hour's doubtful snapshot, so it runs after the direct backup.
+  const newest = await findNewestSnapshot(cluster, ({ source }) => source === 'cluster');
+  const isNewestDoubtful = newest?.id !== earlierBackup?.id;
+  if (!isNewestDoubtful) await operations.startUnit(serviceName('backup'));
   // If the unit skipped the backup because this hour already has one, run a backup directly, because new keys and
   // credentials must be tested.
   if ((await findNewestVerifiedSnapshot(cluster))?.id === earlierBackup?.id) {
     const { ok, stderr } = await operations.runProgram({
       program: program.path,
-      words: ['backup', '--require-proof', '--scheduled', '--quiet'],
+      words: ['backup', '--scheduled', '--quiet'],
     });
     if (!ok) return { status: 'failed', detail: `${name}: ${stderr}` };
   }
@@ -119,10 +122,10 @@ async function testBackup({ hosts }: Plan, cluster: Cluster): Promise<Outcome> {
     });
   }
   // The other hosts reach etcd and the store, and take a snapshot only if they have files that no backup has yet.
-  for (const host of hosts.slice(1)) await host.operations.startUnit(serviceName('backup'));
+  for (const host of hosts.slice(isNewestDoubtful ? 0 : 1)) await host.operations.startUnit(serviceName('backup'));
   return {
     status: 'passed',
-    detail: `snapshot ${snapshot.id} of revision ${formatCount(snapshot.revision)} is verified`,
+    detail: `snapshot ${snapshot.id} of revision ${formatCount(snapshot.revision)} is ${snapshot.proof === 'proven' ? 'verified' : 'stored'}`,
   };
 }
 

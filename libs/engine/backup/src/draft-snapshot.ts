@@ -7,14 +7,7 @@ import {
   type RankedMember,
   readClientCertificateExpiry,
 } from '@etcd-kloset/etcd';
-import {
-  type Cluster,
-  clusterByName,
-  type KeyRing,
-  KlosetStoreError,
-  type SnapshotSummary,
-  type Store,
-} from '@etcd-kloset/kloset';
+import { type Cluster, clusterByName, type KeyRing, KlosetStoreError, type SnapshotSummary, type Store, listOutvotedMembers, PROOF_WAIVED_REASON } from '@etcd-kloset/kloset';
 import { type ChangeLogGap } from '@etcd-kloset/change-log';
 import {
   abortableCluster,
@@ -29,7 +22,7 @@ import { storeChangesAndDraftRecord } from './incremental/draft-incremental-snap
 import { readVerifiedChangesSinceParent } from './incremental/read-changes.ts';
 import { type MadeDraft, type SnapshotDraft } from './4-store/snapshot-draft.ts';
 import { PendingHashes, type ProofScope } from './3-prove/member-hashes.ts';
-import { compareHashes, buildUnverifiedVerdict, type Verdict } from './3-prove/compare-hashes.ts';
+import { compareHashes, buildUnverifiedVerdict, type Verdict, findOpposingMajority } from './3-prove/compare-hashes.ts';
 import { type ChunkSink } from './4-store/chunk-sink.ts';
 import { type RecordOptions } from './5-commit/record-inputs.ts';
 import { renewKeyFileCopies, readParent, type ReadParent } from './4-store/parent-snapshot.ts';
@@ -175,6 +168,8 @@ async function beginBackup(
   const { progress, note, stageDone, verifyChangeLog, onGap, now = startBackupClock() } = options;
   const warnings: string[] = [];
   const warn = (sentence: string): void => {
+    // A backup that reads a second member finds the same faults again.
+    if (warnings.includes(sentence)) return;
     warnings.push(sentence);
     options.warn?.(sentence);
   };
@@ -255,7 +250,7 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
   });
   if (changes === undefined) return undefined;
   cleanups.push(() => changes.close());
-  warnAboutUnansweredVoters(changes.verdict, changes.ranked, recordOptions.warn);
+  warnAboutVoters(changes.verdict, changes.ranked, recordOptions.warn);
   const sourceEtcdInfo = await withCertificateExpiry(changes.facts.etcd, options);
   const snapshotMetadata = {
     ...buildLiveBackupMetadata(options),
@@ -271,8 +266,40 @@ async function draftIncrementalSnapshot<Sink extends ChunkSink>(
   return { ...draftResult, cluster, sink };
 }
 
-/** Drafts a full snapshot from a member's snapshot stream. */
+/** A majority of the members agree with each other, and differ from the member that was read. */
+class SourceOutvoted extends Error {
+  readonly majorityIds: readonly string[];
+
+  constructor(majorityIds: readonly string[]) {
+    super('the member that was read is outvoted');
+    this.majorityIds = majorityIds;
+  }
+}
+
+/** Drafts a full snapshot. If the member that was read is outvoted, it reads one of the majority instead. */
 async function draftFullSnapshot<Sink extends ChunkSink>(
+  backup: Backup,
+  makeSink: MakeSink<Sink>,
+): Promise<Drafted<Sink>> {
+  // Both readings share one sink, which numbers the chunks of the attempt.
+  let sink: Sink | undefined;
+  const getSink: MakeSink<Sink> = (threads, cluster) => (sink ??= makeSink(threads, cluster));
+  try {
+    return await draftFromStream(backup, getSink);
+  } catch (error) {
+    if (!(error instanceof SourceOutvoted)) throw error;
+    backup.recordOptions.note?.(`${error.message}: reading a member of the majority`);
+    return draftFromStream(backup, getSink, error.majorityIds);
+  }
+}
+
+/**
+ * Drafts a full snapshot from a member's snapshot stream.
+ *
+ * @param majorityIds the members to read first, in a second reading. That reading is stored with any verdict.
+ * @throws SourceOutvoted
+ */
+async function draftFromStream<Sink extends ChunkSink>(
   {
     options,
     idKey: rowHashKey,
@@ -285,6 +312,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     ...startupTasks
   }: Backup,
   makeSink: MakeSink<Sink>,
+  majorityIds?: readonly string[],
 ): Promise<Drafted<Sink>> {
   const { spoolFolder, proof: proofScope = 'all' } = options;
   let memberHashRequests: PendingHashes | undefined;
@@ -298,7 +326,8 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
     maxBytes: options.spoolBytes,
     makeThreads: createBackupThreads,
     stallTimeoutMs: options.stallTimeoutMs,
-    beforeReading: options.beforeReading,
+    preferredMemberIds: majorityIds,
+    beforeReading: majorityIds === undefined ? options.beforeReading : undefined,
     onRevision: (source, revision, ranked, startedAt) => {
       // A second call means that the previous stream failed and another member is being read.
       memberHashRequests?.stopRequesting();
@@ -334,7 +363,7 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
       ...buildLiveBackupMetadata(options),
       time: spooledStream.time,
       etcd: await withCertificateExpiry(
-        { ...(await describeSourceCluster(client, source, rankedMembers)), v2Data: spooledStream.v2Data },
+        { ...(await describeSourceCluster(client, source, rankedMembers)), v2Data: spooledStream.v2Data, lackedQuorum: quorumRevision === undefined || undefined },
         options,
       ),
       revisionAtLeast: Number(quorumRevision ?? 0n),
@@ -347,11 +376,20 @@ async function draftFullSnapshot<Sink extends ChunkSink>(
         { rows, newest, revision, compactRevision, voters: voterCount, scope: proofScope },
         options.signal,
       );
-      warnAboutUnansweredVoters(verdict, rankedMembers, recordOptions.warn);
+      const opposingIds = majorityIds === undefined ? findOpposingMajority(verdict, voterCount) : [];
+      if (opposingIds.length > 0) throw new SourceOutvoted(opposingIds);
+      warnAboutVoters(verdict, rankedMembers, recordOptions.warn);
       return verdict;
     },
     buildOpaqueVerdict: (reason, hashes) =>
-      buildUnverifiedVerdict(`the database was stored as an opaque snapshot: ${reason}`, hashes),
+      buildUnverifiedVerdict(
+        proofScope === 'none' ? PROOF_WAIVED_REASON : `the database was stored as an opaque snapshot: ${reason}`,
+        hashes,
+      ),
+  }).catch(async (error: unknown) => {
+    // The verdict is awaited after the sink has drained, so the spool's space can go to the second reading.
+    if (error instanceof SourceOutvoted) await scannedSpool.close();
+    throw error;
   });
   return { ...draftResult, cluster, sink };
 }
@@ -370,11 +408,13 @@ async function withCertificateExpiry(
   };
 }
 
-function warnAboutUnansweredVoters(
-  { silent: unansweredVoters = [] }: Verdict,
+function warnAboutVoters(
+  { silent: unansweredVoters = [], proof, hashKV }: Verdict,
   ranked: readonly RankedMember[],
   warn: (sentence: string) => void,
 ): void {
+  for (const member of listOutvotedMembers({ proof, hashKV: [...hashKV] }))
+    warn(`member ${member} is corrupt: its data differs from that of the majority. Replace that member`);
   for (const { member, why: reason } of unansweredVoters) {
     // Members that were down before the backup began have already been reported.
     const isAlreadyReported = ranked.some(

@@ -1,6 +1,7 @@
 export { type Intake, requireUsableSpool, StreamIntake } from './1-take/stream-intake.ts';
 export { type Verdict } from './3-prove/compare-hashes.ts';
 export { type ChunkSink, createLocalSink, buildEncryptionTarget } from './4-store/chunk-sink.ts';
+export { isNewClusterConfirmed } from './4-store/ambiguous-cluster-name.ts';
 export { type SnapshotDraft } from './4-store/snapshot-draft.ts';
 export { commitDraft } from './5-commit/commit-draft.ts';
 export { confirmExistingSnapshot, requireRecordAndObjectsStored } from './5-commit/commit.ts';
@@ -14,9 +15,9 @@ export {
   parseJoinedHostFiles,
   readCollectedHostFiles,
 } from './attachments/collected-host-files.ts';
-export { backupCluster, requireProof } from './backup.ts';
+export { backupCluster } from './backup.ts';
 export { type BackupOptions, createBackupThreads, draftSnapshot, type MakeSink } from './draft-snapshot.ts';
-export { type ImportedFile, importFile, type ImportOptions, importSnapshot } from './import/import-file.ts';
+export { type ImportedFile, type ImportFlaws, importFile, type ImportOptions, importSnapshot } from './import/import-file.ts';
 export { describeNameTimeZone, type SnapshotTime } from './import/snapshot-time.ts';
 export { type FileOutcome, importFolder } from './import/import-folder.ts';
 export { storeChunksAndDraftRecord } from './stream-to-draft.ts';

@@ -69,6 +69,8 @@ describe('the answers of a restored etcd', () => {
       hashKV: [answer(), answer({ hash: 1, equal: false, source: false })],
     });
     expect(await verifyRestoredData(torn, etcd(), rows)).toBe('members');
+    const outvoted = snapshot({ hashKV: [...torn.hashKV, answer({ source: false })] });
+    expect(await verifyRestoredData(outvoted, etcd(), rows)).toBe('members');
   });
 
   it.each<[string, () => Partial<Facts>, Partial<EtcdAnswer>, RegExp]>([
@@ -76,6 +78,12 @@ describe('the answers of a restored etcd', () => {
     ['a different number of keys', () => ({}), { keys: 2 }, /etcd finds 2 keys in it, but its rows have 1/],
     ['forged member answers', () => ({ hashKV: [answer({ hash: 1 })] }), {}, /member m1 had the same data/],
     ['a forged mismatch', () => ({ hashKV: [answer({ equal: false })] }), {}, /had different data/],
+    [
+      'proof without a majority',
+      () => ({ hashKV: [answer(), answer({ hash: 1, equal: false, source: false })] }),
+      {},
+      /lacks the member hashes/,
+    ],
     ['proof without answers', () => ({ hashKV: [] }), {}, /lacks the member hashes/],
     [
       'proof without the source',

@@ -118,9 +118,10 @@ async function requireRecordedHashesMatch(summary: Facts, rows: RestoredRows): P
     );
   }
   if (summary.proof !== 'proven') return;
+  const matchingHashes = summary.hashKV.filter(({ equal }) => equal);
   const hashesSupportProof =
-    summary.hashKV.some(({ source: isSourceMember }) => isSourceMember) &&
-    summary.hashKV.every(({ equal: isRecordedAsMatching }) => isRecordedAsMatching);
+    matchingHashes.some(({ source: isSourceMember }) => isSourceMember) &&
+    2 * matchingHashes.length > summary.hashKV.length;
   if (!hashesSupportProof)
     throw inconsistentSnapshotError(
       summary,

@@ -15,8 +15,6 @@ export type SnapshotOperationErrorCode =
   | 'backup.behind'
   /** No member of the cluster could be read. */
   | 'backup.no-member'
-  /** The snapshot is stored, but it lacks the required verification by the members. */
-  | 'backup.not-proven'
   /** A file or folder cannot be attached to the snapshot. */
   | 'backup.bad-attachment'
   /** Staged data is corrupt, or was encrypted for another backup. */

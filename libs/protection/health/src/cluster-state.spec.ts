@@ -171,10 +171,9 @@ describe('the state of a cluster', () => {
       unreadable: [],
       verifiedUpTo: 1,
       health: {
-        status: 'healthy',
-        summary: 'The last verified backup is 3h 00m old.',
-        problems: [],
-        warnings: [expect.objectContaining({ code: 'backup.unverified' })],
+        status: 'critical',
+        problems: [expect.objectContaining({ code: 'backup.unverified' })],
+        warnings: [],
       },
       drillState: 'missing',
       lastDrill: undefined,

@@ -81,18 +81,18 @@ const PERIOD_MS: Readonly<Record<HostFilePart, number>> = {
 };
 
 /**
- * Returns the id of this interval's verified snapshot, unless this host has files that recent snapshots lack.
+ * Returns this interval's snapshot, which may be doubtful, unless this host has files that recent snapshots lack.
  *
  * A recovered cluster has a new id, so the snapshots from before a recovery do not count.
  *
  * @param clusterId undefined if this host cannot reach etcd
  */
-export async function findSufficientSnapshotId(
+export async function findSnapshotOfInterval(
   cluster: Cluster,
   clusterId: string | undefined,
   ownParts: readonly HostFilePart[],
   intervalMs: number,
-): Promise<string | undefined> {
+): Promise<SnapshotSummary | undefined> {
   const now = new Date();
   const within = (periodMs: number): Record<'after' | 'before', string> => {
     const startMs = +findLastSnapshotDueTime({ snapshotIntervalMs: periodMs }, now);
@@ -102,7 +102,7 @@ export async function findSufficientSnapshotId(
     };
   };
   const summary = await findNewestSnapshot(cluster, isRegular, within(intervalMs));
-  if (summary?.proof !== 'proven' || (clusterId !== undefined && summary.etcd.clusterId !== clusterId))
+  if (summary?.source !== 'cluster' || (clusterId !== undefined && summary.etcd.clusterId !== clusterId))
     return undefined;
   for (const part of ownParts.filter((each) => !hasHostFilePart(summary, each))) {
     const withPart = await findNewestSnapshot(
@@ -112,5 +112,5 @@ export async function findSufficientSnapshotId(
     );
     if (withPart?.etcd.clusterId !== summary.etcd.clusterId) return undefined;
   }
-  return summary.id;
+  return summary;
 }

@@ -9,7 +9,7 @@ export { readLastResult, readTaskSchedule, type TaskSchedule } from './due-tasks
 export { findLastDueTime, listNextDueTimes } from './cron-times.ts';
 export { findDueCopyResult, type PendingCopy } from './due-copies.ts';
 export {
-  findSufficientSnapshotId,
+  findSnapshotOfInterval,
   GRACE_MS,
   isMissed,
   listDueSnapshots,

@@ -25,8 +25,7 @@ export class BackupFailed extends Error {
 }
 
 /**
- * Waits until a backup is committed, also through a restart of the API. Check `proof` and `afterDataLoss` of the result
- * before you rely on the snapshot.
+ * Waits until a backup has succeeded, also through a restart of the API.
  *
  * @throws BackupFailed; ApiProblem, such as `job.not-found`; the signal's reason
  */

@@ -195,3 +195,4 @@ export {
 } from './webhooks/route-positions.ts';
 export { SIGNATURE_HEADER, signatureHeader } from './webhooks/signature.ts';
 export { webhookJobId, webhookJobSchema, type WebhookJob } from './webhooks/webhook-job.ts';
+export { waitForStoredSnapshot } from './requests/follow-backup.ts';

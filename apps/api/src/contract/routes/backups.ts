@@ -58,7 +58,9 @@ export const jobSchema = z
         '`made` counts all attempts, including the running one and those whose worker died. Attempts whose worker died do not count towards the limit `most`.',
     }),
     progress: backupProgressSchema.optional(),
-    result: backupResultSchema.optional(),
+    result: backupResultSchema.optional().meta({
+      description: 'The stored snapshot. A `failed` job has one if its snapshot is stored, but doubtful.',
+    }),
     error: failure.optional().meta({ description: 'The error of the job, or of its last attempt.' }),
     cancelRequested: z.boolean(),
     requestedAt: time,
@@ -104,7 +106,7 @@ const waitQuery = z.strictObject({
   // Zero is refused, because a caller that waits would take the status 202 for a verified backup.
   wait: optionalIntegerQuerySchema(1, 3600).meta({
     description:
-      'Waits up to this many seconds for the result. The status is then 200 only if the store confirms a verified snapshot that follows no data loss.',
+      'Waits up to this many seconds for the result. The status is then 200 only if the store confirms that the backup has succeeded.',
   }),
 });
 
@@ -139,7 +141,7 @@ export const requestBackup = defineRoute({
   body: { schema: backupRequestSchema, optional: true, example: { labels: { reason: 'before-upgrade' } } },
   answers: {
     200: {
-      description: 'With `wait`: the snapshot is stored and verified, and follows no data loss.',
+      description: 'With `wait`: the snapshot is stored, follows no data loss, and is verified unless the cluster has `proof: none`.',
       schema: acceptedBackupSchema,
       headers: location,
     },

@@ -118,11 +118,12 @@ export const takeSafetyBackup: Step = async (context) => {
         status.safetyBackup,
       );
   if (waitReason !== undefined) return waitingResult(waitReason, { safetyBackup });
+  // A doubtful snapshot is accepted, because the etcd that needs a restore may be unable to give a better one.
   const { snapshot, proof } = safetyBackup;
-  if (isTenantRestore && proof !== 'proven')
+  if (isTenantRestore && snapshot === undefined)
     throw new RestoreFailure(
       'restore-run.no-backup',
-      `There is no verified backup to roll back to. ${describeBackupFailure(safetyBackup)}`,
+      `There is no backup to roll back to. ${describeBackupFailure(safetyBackup)}`,
     );
   if (snapshot === undefined)
     return warningResult(`Only the old volumes keep etcd's data. ${describeBackupFailure(safetyBackup)}`, {
@@ -204,7 +205,7 @@ export const awaitPostRestoreBackup: Step = async (context) => {
   const shouldGiveUp =
     status.phase === 'RollingBack' && isStalled === true && getStepElapsedMs(context) > WAIT_MS;
   if (waitReason !== undefined && !shouldGiveUp) return waitingResult(waitReason, { finalBackup });
-  if (finalBackup.proof === 'proven')
+  if (finalBackup.phase === 'Complete')
     return doneResult(`The snapshot ${finalBackup.snapshot!} has the data that etcd now serves.`, {
       finalBackup,
     });
@@ -295,10 +296,7 @@ async function pinBackup(
 }
 
 function describeBackupFailure(backup: BackupRecord | undefined): string {
-  if (backup?.error !== undefined) return `The backup failed: ${formatWithAdvice(backup.error)}`;
-  return backup === undefined || backup.proof === 'proven'
-    ? ''
-    : 'Not all members were available to verify the backup.';
+  return backup?.error === undefined ? '' : `The backup failed: ${formatWithAdvice(backup.error)}`;
 }
 
 function ignorePermanentApiError(error: unknown): undefined {

@@ -1,42 +1,56 @@
 /* Takes the scheduled and the requested backups of a host. */
-import { readAttachedFiles, requireProof } from '@etcd-kloset/backup';
-import { type Cluster, listHostFileParts } from '@etcd-kloset/kloset';
-import {
-  answerBackupRequest,
-  type BackupRequest,
-  findSufficientSnapshotId,
-  readTaskSchedule,
-  type TaskFailure,
-  TASKS,
-} from '@etcd-kloset/tasks';
+import { readAttachedFiles, isNewClusterConfirmed } from '@etcd-kloset/backup';
+import { type Cluster, listHostFileParts, judgeBackup, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { answerBackupRequest, type BackupRequest, readTaskSchedule, type TaskFailure, TASKS, findSnapshotOfInterval, toTaskFailure } from '@etcd-kloset/tasks';
 import { DAY_MS, HOUR_MS } from '@etcd-kloset/timing';
-import { catchFailure, ignoreLookupError } from './failures.ts';
+import { catchFailure, ignoreLookupError, reportFailure } from './failures.ts';
 import { readLocalTime, writeLocalTime } from './state-files.ts';
 import { replicateNow } from './maintenance.ts';
-import { readEtcdClusterId, type UnitContext, withClusterInStore } from './unit-context.ts';
+import { readEtcdClusterId, type UnitContext, withClusterInStore, hasEtcdQuorum } from './unit-context.ts';
 
-/** @returns the failure of the backup */
-export async function backUpIfDue(context: UnitContext): Promise<TaskFailure | undefined> {
-  const snapshotId = await findSnapshotOfInterval(context);
-  if (snapshotId !== undefined) {
-    context.report.note(`no backup is due: the snapshot of this interval is ${snapshotId}`);
-    return undefined;
-  }
-  const failure = await catchFailure(context, TASKS.snapshot.label, () => takeScheduledSnapshot(context));
-  if (failure === undefined) await replicateNow(context);
-  // Another host may have stored the snapshot in the meantime.
-  const isSuperseded =
-    failure !== undefined &&
-    failure.code !== 'change-log.gap' &&
-    (await findSnapshotOfInterval(context)) !== undefined;
-  return isSuperseded ? undefined : failure;
+interface BackupFailure extends TaskFailure {
+  /** The doubtful snapshot that is stored. Monitoring derives the problem from its record. */
+  readonly snapshot?: string;
 }
 
-/** A fault of this host, such as a stopped etcd or an unreadable file, does not make a backup due. */
-function findSnapshotOfInterval(context: UnitContext): Promise<string | undefined> {
+/** @returns the failure of this interval's backup */
+export async function backUpIfDue(context: UnitContext): Promise<BackupFailure | undefined> {
+  const existing = await findSufficientSnapshot(context);
+  if (existing !== undefined) {
+    context.report.note(`no backup is due: the snapshot of this interval is ${existing.id}`);
+    return reportDoubt(context, existing);
+  }
+  let summary: SnapshotSummary | undefined;
+  const failure = await catchFailure(context, TASKS.snapshot.label, async () => {
+    let gap: TaskFailure | undefined;
+    summary = await context.takeSnapshot({
+      onGap: ({ after }) =>
+        (gap = { code: 'change-log.gap', message: `the change log differs from etcd after revision ${after}` }),
+    });
+    return gap;
+  });
+  if (summary !== undefined) {
+    await replicateNow(context);
+    return reportDoubt(context, summary) ?? failure;
+  }
+  // Another host may have stored the snapshot in the meantime.
+  const other = await findSufficientSnapshot(context);
+  return other === undefined ? failure : reportDoubt(context, other);
+}
+
+function reportDoubt(context: UnitContext, summary: SnapshotSummary): BackupFailure | undefined {
+  const error = judgeBackup(summary);
+  return error && { ...reportFailure(context, TASKS.snapshot.label, toTaskFailure(error)), snapshot: summary.id };
+}
+
+/**
+ * A fault of this host, such as a stopped etcd or an unreadable file, does not make a backup due. A doubtful snapshot is
+ * repeated only if the reason for the doubt is gone.
+ */
+function findSufficientSnapshot(context: UnitContext): Promise<SnapshotSummary | undefined> {
   const ignoreError = ignoreLookupError(context);
-  return withClusterInStore(context, async (cluster) =>
-    findSufficientSnapshotId(
+  return withClusterInStore(context, async (cluster) => {
+    const summary = await findSnapshotOfInterval(
       cluster,
       await readEtcdClusterId(context).catch(ignoreError),
       listHostFileParts({
@@ -44,21 +58,14 @@ function findSnapshotOfInterval(context: UnitContext): Promise<string | undefine
           (await readAttachedFiles({ ...context.backupOptions, attach: [] }, {}).catch(ignoreError)) ?? [],
       }),
       await readSnapshotIntervalMs(context, cluster),
-    ),
-  ).catch(ignoreError);
-}
-
-async function takeScheduledSnapshot({ takeSnapshot }: UnitContext): Promise<TaskFailure | undefined> {
-  let failure: TaskFailure | undefined;
-  const summary = await takeSnapshot({
-    onGap: ({ after }) =>
-      (failure = {
-        code: 'change-log.gap',
-        message: `the change log differs from etcd after revision ${after}`,
-      }),
-  });
-  requireProof(summary);
-  return failure;
+    );
+    if (summary === undefined || judgeBackup(summary) === undefined) return summary;
+    const isResolved =
+      summary.lastUnambiguousId === undefined
+        ? summary.etcd.lackedQuorum === true && (await hasEtcdQuorum(context))
+        : await isNewClusterConfirmed(cluster, summary.lastUnambiguousId);
+    return isResolved ? undefined : summary;
+  }).catch(ignoreError);
 }
 
 /**
@@ -73,7 +80,7 @@ async function readSnapshotIntervalMs(context: UnitContext, cluster: Cluster): P
   return hours * HOUR_MS;
 }
 
-/** Takes the backup that the store asks for, with this host's own settings. */
+/** Takes the backup that the store asks for, with this host's own settings. The requester judges the snapshot. */
 export function takeRequestedBackup(context: UnitContext, request: BackupRequest): Promise<void> {
   const { actor, labels, keepForMs } = request;
   context.report.note(`${actor} has requested a backup`);

@@ -36,7 +36,10 @@ export const UNIT_TASKS: ReadonlyMap<string, (context: UnitContext) => Promise<b
 async function backUp(context: UnitContext): Promise<boolean> {
   const { clusterName = '', storeAddress } = context;
   const failure = await backUpIfDue(context);
-  const lastFailure = failure && { ...failure, at: new Date().toISOString() };
+  const lastFailure =
+    failure === undefined || failure.snapshot !== undefined
+      ? undefined
+      : { ...failure, at: new Date().toISOString() };
   const evidence: Evidence = {
     clusters: [
       { name: clusterName, store: redactUrl(storeAddress), policy: {}, backups: undefined, lastFailure },
@@ -44,8 +47,8 @@ async function backUp(context: UnitContext): Promise<boolean> {
     stores: [],
   };
   // Monitoring reports an outage of the store and every stored failure.
-  if (failure !== undefined && (await isReportedAsOutage(context, failure.code))) return false;
-  if (failure !== undefined && (await isLeftToOtherHost(context))) return false;
+  if (lastFailure !== undefined && (await isReportedAsOutage(context, lastFailure.code))) return false;
+  if (lastFailure !== undefined && (await isLeftToOtherHost(context))) return false;
   const storeError =
     lastFailure &&
     (await withClusterInStore(context, (opened) => recordBackupFailure(opened, lastFailure)).then(

@@ -1,5 +1,5 @@
 import { type BackupOptions } from '@etcd-kloset/backup';
-import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
+import { connectEtcd, type EtcdConnection, EtcdError } from '@etcd-kloset/etcd';
 import { type StatusOptions } from '@etcd-kloset/health';
 import {
   type Cluster,
@@ -73,4 +73,15 @@ export async function readEtcdClusterId({ readEtcdConnection, signal }: UnitCont
   const client = await connectEtcd({ ...(await readEtcdConnection()), signal });
   client.close();
   return client.clusterId;
+}
+
+export async function hasEtcdQuorum({ readEtcdConnection, signal }: UnitContext): Promise<boolean> {
+  try {
+    const client = await connectEtcd({ ...(await readEtcdConnection()), signal });
+    await client.linearizableRevision().finally(() => client.close());
+    return true;
+  } catch (error) {
+    if (error instanceof EtcdError && !signal.aborted) return false;
+    throw error;
+  }
 }

@@ -38,6 +38,8 @@ export interface TakenStream {
 interface TakeStreamOptions extends Omit<IntakeOptions, 'threads' | 'expected' | 'onRevision'>, Observer {
   readonly client: EtcdClient;
   readonly makeThreads: () => WorkerThreads;
+  /** The members that are tried before the others. */
+  readonly preferredMemberIds?: readonly string[] | undefined;
   readonly stallTimeoutMs?: number | undefined;
   readonly beforeReading?: ((databaseBytes: number) => Promise<void>) | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -59,13 +61,16 @@ interface TakeStreamOptions extends Omit<IntakeOptions, 'threads' | 'expected' |
  * @throws SnapshotOperationError `backup.no-member`; the error of the only candidate; EtcdError
  */
 export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<TakenStream> {
-  const { client, warn, note } = options;
+  const { client, warn, note, preferredMemberIds = [] } = options;
   const [minimumRevision, rankedMembers] = await Promise.all([
     readQuorumRevision(client, warn),
     rankSnapshotSources(client),
   ]);
   warnAboutSkippedMembers(options, rankedMembers);
-  const candidateMembers = rankedMembers.filter(({ exclusionReason }) => exclusionReason === undefined);
+  const isPreferred = ({ member }: RankedMember): number => Number(preferredMemberIds.includes(member.id));
+  const candidateMembers = rankedMembers
+    .filter(({ exclusionReason }) => exclusionReason === undefined)
+    .sort((a, b) => isPreferred(b) - isPreferred(a));
   await options.beforeReading?.(candidateMembers[0]?.status?.dbSize ?? 0);
   const failures: unknown[] = [];
   for (const source of candidateMembers) {

@@ -1,5 +1,5 @@
 import { EtcdError, type Member } from '@etcd-kloset/etcd';
-import { type HashAnswer, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type HashAnswer, type SnapshotSummary, PROOF_WAIVED_REASON } from '@etcd-kloset/kloset';
 import { hashKVInSteps, type PositionSet, type RowSequence } from '@etcd-kloset/mvcc';
 import { runWithYields } from '@etcd-kloset/snapshot-io';
 import { type MemberAnswer, type ProofScope } from './member-hashes.ts';
@@ -37,16 +37,15 @@ export interface ProofBasis {
 /**
  * Compares each member's hash with the hash of our rows at that member's compaction revision.
  *
- * The snapshot is verified if our hash equals that of the source member and of every voter that answered, and
- * a quorum answered. It is a mismatch if some voters match and others differ, because the members then
- * disagree.
+ * The snapshot is verified if our hash equals that of the source member and of a majority of the voters. Without
+ * such a majority, it is a mismatch if some voters match and others differ.
  */
 export async function compareHashes(
   answers: readonly MemberAnswer[],
   basis: ProofBasis,
   signal?: AbortSignal,
 ): Promise<Verdict> {
-  if (basis.scope === 'none') return buildUnverifiedVerdict('no member was asked (proof: none)', []);
+  if (basis.scope === 'none') return buildUnverifiedVerdict(PROOF_WAIVED_REASON, []);
   const votersWithoutUsableHash: UnansweredVoter[] = [];
   const comparableAnswers: { answer: MemberAnswer; compactRevision: number; hash: number }[] = [];
   for (const memberAnswer of answers) {
@@ -100,7 +99,9 @@ export async function compareHashes(
       decodingIsWrong: true,
     };
   }
-  if (differingHashes.length > 0) {
+  const quorumSize = getQuorumSize(basis.voters);
+  const hasMajority = sourceMemberComparison !== undefined && matchingHashes.length >= quorumSize;
+  if (differingHashes.length > 0 && !hasMajority) {
     return {
       proof: 'mismatch',
       reason: `the members of the cluster do not hold the same data: the data in ${formatMemberNames(differingHashes)} differs from the snapshot and ${formatMemberNames(matchingHashes)}`,
@@ -123,7 +124,6 @@ export async function compareHashes(
       "it was read through etcd's grpc-proxy, which hides the members that could confirm it",
       hashComparisons,
     );
-  const quorumSize = Math.floor(basis.voters / 2) + 1;
   if (hashComparisons.length < quorumSize) {
     const onlySourceAskedNote =
       basis.scope === 'source' ? ': only the member that was read was asked (proof: source)' : '';
@@ -139,6 +139,21 @@ export async function compareHashes(
     silent: votersWithoutUsableHash,
     decodingIsWrong: false,
   };
+}
+
+/** Returns the ids of a majority of the voters that agree with each other and differ from the snapshot, or none. */
+export function findOpposingMajority({ proof, hashKV }: Verdict, voters: number): string[] {
+  if (proof !== 'mismatch') return [];
+  const groups = Map.groupBy(
+    hashKV.filter(({ equal }) => !equal),
+    ({ compactRevision, hash }) => `${compactRevision} ${hash}`,
+  );
+  const majority = [...groups.values()].find(({ length }) => length >= getQuorumSize(voters));
+  return (majority ?? []).map(({ memberId }) => memberId);
+}
+
+function getQuorumSize(voters: number): number {
+  return Math.floor(voters / 2) + 1;
 }
 
 export function buildUnverifiedVerdict(reason: string, hashes: readonly HashAnswer[]): Verdict {

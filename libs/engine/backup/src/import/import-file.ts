@@ -57,11 +57,21 @@ export interface ImportedFile {
   readonly summary: SnapshotSummary;
   readonly madeAt: SnapshotTime;
   readonly packing: Packing;
+  readonly flaws: ImportFlaws;
 }
 
 /** A file that was skipped because the store already has a snapshot with the same content. */
 interface PresentFile {
   readonly present: string;
+  readonly flaws: ImportFlaws;
+}
+
+/** What keeps the import of a file from being a full success. */
+export interface ImportFlaws {
+  /** The file is an archive, and some of its other files are not stored. */
+  readonly hasSkippedEntries: boolean;
+  /** The file differs from its checksum, and was stored because of `skipHashCheck`. */
+  readonly isCorrupt: boolean;
 }
 
 /** The size modulo this value shows whether a file ends with a checksum. `etcdutl` uses the same test. */
@@ -129,8 +139,9 @@ export async function importSnapshot(
     const attachmentNames = archiveAttachments.map(({ name }) => name);
     if (skippedEntries.length > 0)
       warn(`keep ${file}, because these files in it are not stored: ${summarizeEntryNames(skippedEntries)}`);
+    const flaws = { hasSkippedEntries: skippedEntries.length > 0, isCorrupt: checksumMismatchMessage !== undefined };
     const existingSnapshotId = findAlreadyImported?.(scannedSpool.sha256, attachmentNames);
-    if (existingSnapshotId !== undefined) return { present: existingSnapshotId };
+    if (existingSnapshotId !== undefined) return { present: existingSnapshotId, flaws };
     if (attachmentNames.length > 0)
       note?.(`attaching the other files of ${file}: ${summarizeEntryNames(attachmentNames)}`);
     if (checksumMismatchMessage !== undefined)
@@ -161,7 +172,7 @@ export async function importSnapshot(
           alarms: [],
         },
         revisionAtLeast: 0,
-        isDoubted: checksumMismatchMessage !== undefined,
+        isDoubted: flaws.isCorrupt,
         labels: options.labels ?? {},
       },
       verifyRows: () =>
@@ -183,7 +194,7 @@ export async function importSnapshot(
       isNew: true,
     });
     await keyCopyRenewalPromise;
-    return { summary, madeAt: snapshotTime, packing: packedFile.packing };
+    return { summary, madeAt: snapshotTime, packing: packedFile.packing, flaws };
   } catch (error) {
     throw preferAbortReason(error, signal);
   } finally {

@@ -18,7 +18,7 @@ import {
   type SnapshotTime,
   type TimeClues,
 } from './snapshot-time.ts';
-import { type ImportOptions, importSnapshot } from './import-file.ts';
+import { type ImportFlaws, type ImportOptions, importSnapshot } from './import-file.ts';
 
 /** The result for one file of a folder. */
 export type FileOutcome =
@@ -27,9 +27,10 @@ export type FileOutcome =
       readonly state: 'imported';
       readonly summary: SnapshotSummary;
       readonly madeAt: SnapshotTime;
+      readonly flaws: ImportFlaws;
     }
   /** The store already has a snapshot with the same content. */
-  | { readonly file: string; readonly state: 'present'; readonly snapshot: string }
+  | { readonly file: string; readonly state: 'present'; readonly snapshot: string; readonly flaws?: ImportFlaws | undefined }
   /** `passed-over`: the file is not a snapshot. `failed`: it may be one, but could not be stored. */
   | { readonly file: string; readonly state: 'passed-over' | 'failed'; readonly error: unknown };
 
@@ -112,14 +113,14 @@ export async function importFolder(options: ImportFolderOptions): Promise<FileOu
       const result =
         existingSnapshotId === undefined
           ? await importSnapshot({ ...options, file, time: snapshotTime.time }, findAlreadyImported)
-          : { present: existingSnapshotId };
+          : { present: existingSnapshotId, flaws: undefined };
       if ('present' in result) {
-        recordOutcome({ file, state: 'present', snapshot: result.present });
+        recordOutcome({ file, state: 'present', snapshot: result.present, flaws: result.flaws });
         continue;
       }
-      const { summary } = result;
+      const { summary, flaws } = result;
       storedSummaries.push(summary);
-      recordOutcome({ file, state: 'imported', summary, madeAt: snapshotTime });
+      recordOutcome({ file, state: 'imported', summary, madeAt: snapshotTime, flaws });
     } catch (error) {
       signal?.throwIfAborted();
       recordOutcome(classifyFailure(file, error));
@@ -172,8 +173,9 @@ async function listFiles(folder: string): Promise<FolderListing> {
   for (const entry of [...entries.filter((each) => each.isFile()), ...links]) {
     const file = path.join(entry.parentPath, entry.name);
     const realPath = await realpath(file).catch(() => undefined);
-    if (realPath === undefined || filesByRealPath.has(realPath) || !(await stat(realPath)).isFile()) continue;
-    filesByRealPath.set(realPath, file);
+    // A broken link stays in the list, so that it is reported as unreadable.
+    if (realPath === undefined) filesByRealPath.set(file, file);
+    else if (!filesByRealPath.has(realPath) && (await stat(realPath)).isFile()) filesByRealPath.set(realPath, file);
   }
   return { files: [...filesByRealPath.values()].sort(), unreadableFolders };
 }

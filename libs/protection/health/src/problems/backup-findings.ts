@@ -2,7 +2,7 @@
 import { formatBytes, formatTime } from '@etcd-kloset/errors';
 import { type DatabaseUsage, isNearQuota, SKEW_MS, buildNewClusterIncidentId } from '@etcd-kloset/kloset';
 import { formatDuration } from '@etcd-kloset/timing';
-import { type BackupEvidence, type ClusterEvidence, type SnapshotEvidence } from './evidence.ts';
+import { type BackupEvidence, type ClusterEvidence, type SnapshotEvidence, countsTowardsRpo, showsCorruptMember } from './evidence.ts';
 import { withLastError } from './failure-reasons.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
@@ -26,7 +26,7 @@ export function* findBackupProblems(
       action: 'back-up',
     };
   if (revoked.length > 0) yield buildRevokedKeyFinding(revoked);
-  if (latest?.proof === 'unproven' && !latest.isImport && restorable !== undefined)
+  if (latest?.proof === 'unproven' && !countsTowardsRpo(latest) && restorable !== undefined)
     yield {
       code: 'backup.unverified',
       since: latest.time,
@@ -43,7 +43,7 @@ function withLastCause(
   { latest }: BackupEvidence,
 ): Finding {
   if (lastFailure !== undefined) return withLastError(finding, 'The last backup failed', lastFailure);
-  if (latest?.proof !== 'unproven' || latest.isImport) return finding;
+  if (latest?.proof !== 'unproven' || countsTowardsRpo(latest)) return finding;
   return { ...finding, cause: `${finding.cause} ${describeUnverified(latest)}`, remedy: PROOF_REMEDY };
 }
 
@@ -76,14 +76,14 @@ function* findRpoProblems(
     const cause =
       latest === undefined
         ? 'There is no backup.'
-        : latest.proof === 'proven' || latest.isImport
+        : countsTowardsRpo(latest)
           ? 'No verified backup can be restored.'
           : 'There is no verified backup.';
     const remedy = 'Take a backup while a quorum of the members is reachable.';
     yield { code: 'backup.missing', cause, remedy, action };
     return;
   }
-  const backupDescription = `The newest ${restorable.isImport ? 'imported' : 'verified'} backup, ${restorable.id},`;
+  const backupDescription = `The newest ${restorable.isImport ? 'imported ' : restorable.proof === 'proven' ? 'verified ' : ''}backup, ${restorable.id},`;
   const takenAtMs = Date.parse(restorable.time);
   const ageMs = +now - takenAtMs;
   const overdueAdvice = restorable.isImport
@@ -152,11 +152,14 @@ function* findEtcdProblems(
       action: 'confirm-new-cluster',
       incident,
     };
-  if (latest.proof === 'mismatch')
+  if (showsCorruptMember(latest))
     yield {
       code: 'etcd.corrupt',
       since: time,
-      cause: `The etcd members held different data when snapshot ${id} was taken${formatProofReason(latest)}`,
+      cause:
+        latest.proof === 'mismatch'
+          ? `The etcd members held different data when snapshot ${id} was taken${formatProofReason(latest)}`
+          : `The data in ${latest.outvotedMembers!.join(', ')} differed from that of the majority, which has verified snapshot ${id}.`,
       remedy: 'Replace the corrupt member, and take a new backup.',
       action: 'back-up',
     };

@@ -9,13 +9,7 @@ import {
 import { DAY_MS, formatDuration, HOUR_MS } from '@etcd-kloset/timing';
 import { findBackupProblems } from './backup-findings.ts';
 import { findCertificateProblems } from './certificate-findings.ts';
-import {
-  type ClusterEvidence,
-  type FollowerEvidence,
-  type HealthPolicy,
-  type MaintenanceEvidence,
-  type MassDeletionEvidence,
-} from './evidence.ts';
+import { type ClusterEvidence, type FollowerEvidence, type HealthPolicy, type MaintenanceEvidence, type MassDeletionEvidence, showsCorruptMember } from './evidence.ts';
 import { isFailureOfEtcd } from './etcd-outage.ts';
 import { findFailureReason, withLastError } from './failure-reasons.ts';
 import { findVersionProblem } from './host-file-versions.ts';
@@ -169,7 +163,7 @@ function* findChangeLogProblems(
       code: 'change-log.mismatch',
       // Once a snapshot shows a corrupt member, `etcd.corrupt` takes over the problem id that both kinds share. This
       // problem then gets its own id, and becomes a consequence of `etcd.corrupt`.
-      ...(backups?.latest?.proof === 'mismatch' && { subject: 'change-log' }),
+      ...(backups?.latest !== undefined && showsCorruptMember(backups.latest) && { subject: 'change-log' }),
       cause: `Verification failed: ${changeLog.mismatch}.`,
       remedy: 'Take a full backup. Its verification shows whether an etcd member is corrupt.',
       action: 'back-up',

@@ -1,4 +1,4 @@
-import { type DatabaseUsage, isIntactDecodedImport, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type DatabaseUsage, isIntactDecodedImport, type SnapshotSummary, isVerifiedOrWaived, listOutvotedMembers } from '@etcd-kloset/kloset';
 import { type Hold, type KeyLossSpan } from '@etcd-kloset/retention';
 import { type VersionDifference } from './host-file-versions.ts';
 import { type HostFilesProblem } from './host-files.ts';
@@ -203,6 +203,8 @@ export interface SnapshotEvidence extends Pick<
 > {
   readonly isImport: boolean;
   readonly memberNames?: readonly string[] | undefined;
+  /** The members whose data differs from that of the majority, which has verified the snapshot. */
+  readonly outvotedMembers?: readonly string[] | undefined;
   readonly alarms: readonly string[];
   readonly certificateExpiresAt?: string | undefined;
   readonly v2Data?: SnapshotSummary['etcd']['v2Data'];
@@ -219,6 +221,7 @@ export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
     lastUnambiguousId,
     isImport: isIntactDecodedImport(summary),
     memberNames: etcd.members.map(({ name }) => name),
+    outvotedMembers: listOutvotedMembers(summary),
     alarms: [...new Set(etcd.alarms.map(({ alarm }) => alarm))],
     certificateExpiresAt: etcd.certificateExpiresAt,
     v2Data: etcd.v2Data,
@@ -226,8 +229,13 @@ export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
   };
 }
 
-export function countsTowardsRpo({ proof, isImport }: Pick<SnapshotEvidence, 'proof' | 'isImport'>): boolean {
-  return proof === 'proven' || isImport;
+/** Whether the members held different data when the snapshot was taken. */
+export function showsCorruptMember({ proof, outvotedMembers = [] }: SnapshotEvidence): boolean {
+  return proof === 'mismatch' || outvotedMembers.length > 0;
+}
+
+export function countsTowardsRpo(snapshot: Pick<SnapshotEvidence, 'proof' | 'proofReason' | 'isImport'>): boolean {
+  return isVerifiedOrWaived(snapshot) || snapshot.isImport;
 }
 
 export interface StoreEvidence extends PartialEvidence {

@@ -112,6 +112,12 @@ export const PROBLEM_KINDS = {
   'backup.failed': defineProblemKind('critical', 'Backup failed', ['backup.failed'], {
     explains: [...LATE_BACKUPS, 'change-log.lagging'],
   }),
+  'backup.unverified': defineProblemKind('critical', 'Backup unverified', ['backup.unproven'], {
+    explains: LATE_BACKUPS,
+  }),
+  'etcd.corrupt': defineProblemKind('critical', 'Corrupt etcd member', ['backup.mismatch'], {
+    explains: [...LATE_BACKUPS, 'etcd.alarm', 'change-log.mismatch'],
+  }),
   'store.damaged': defineProblemKind('critical', 'Damaged backups', ['store.damaged'], {
     explains: [
       'backup.missing',
@@ -128,9 +134,6 @@ export const PROBLEM_KINDS = {
   'backup.due': defineProblemKind('warning', 'Backup late', ['cluster.due'], RPO),
   'backup.incomplete': defineProblemKind('critical', 'Incomplete backup', ['store.damaged']),
   'backup.revoked-key': defineProblemKind('critical', 'Revoked key in use', ['snapshot.found']),
-  'etcd.corrupt': defineProblemKind('critical', 'Corrupt etcd member', ['backup.mismatch'], {
-    explains: ['etcd.alarm', 'change-log.mismatch'],
-  }),
   'etcd.alarm': defineProblemKind('critical', 'etcd alarm', ['backup.mismatch'], {
     explains: ['etcd.near-quota'],
   }),
@@ -149,7 +152,6 @@ export const PROBLEM_KINDS = {
   'restore.failed': defineProblemKind('error', 'Restore failed', []),
   'restore.stuck': defineProblemKind('error', 'Restore stuck', []),
   'restore.refused': defineProblemKind('warning', 'Restore refused', []),
-  'backup.unverified': defineProblemKind('warning', 'Backup unverified', ['backup.unproven']),
   'etcd.member-down': defineProblemKind('warning', 'etcd member down', ['backup.failed'], {
     family: 'backup.blocked',
   }),

@@ -30,6 +30,34 @@ export const requestJobSchema = z.strictObject({
 });
 export type RequestJob = z.infer<typeof requestJobSchema>;
 
+export const afterDataLoss = z.literal(true).optional().meta({
+  description:
+    'The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.',
+});
+
+/**
+ * The snapshot that a backup job has stored, and the return value of a completed job. It may only contain what every
+ * viewer of the cluster is allowed to see.
+ */
+export const backupResultSchema = z.object({
+  snapshot: z.string(),
+  cluster: clusterName,
+  store: storeName,
+  revision: z.number(),
+  proof: z.enum(['proven', 'mismatch', 'unproven']),
+  proofReason: z.string().optional(),
+  afterDataLoss,
+  corruptMembers: z.array(z.string()).optional().meta({
+    description: 'The members whose data differs from that of the majority, which has verified the snapshot.',
+  }),
+  rows: z.object({ total: z.number(), new: z.number() }),
+  bytes: z.object({ stream: z.number(), added: z.number() }),
+  chunks: z.object({ new: z.number(), total: z.number() }),
+  warnings: z.array(z.string()),
+  durationMs: z.number(),
+});
+export type BackupResult = z.infer<typeof backupResultSchema>;
+
 /**
  * A job in the `backups.<store>` queue. It represents one backup and is the parent of that backup's chunk
  * jobs. Its job id equals `backup`.
@@ -83,34 +111,11 @@ export const backupJobSchema = z.strictObject({
     .string()
     .regex(/^\d{8}t\d{9}z-request-[0-9a-f]{32}$/)
     .optional(),
+  /** Set if the job fails because its snapshot is stored, but doubtful. */
+  doubtfulResult: backupResultSchema.optional(),
   outageSince,
 });
 export type BackupJob = z.infer<typeof backupJobSchema>;
-
-export const afterDataLoss = z.literal(true).optional().meta({
-  description:
-    'The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.',
-});
-
-/**
- * The return value of a completed backup job. It may only contain what every viewer of the cluster is allowed
- * to see.
- */
-export const backupResultSchema = z.object({
-  snapshot: z.string(),
-  cluster: clusterName,
-  store: storeName,
-  revision: z.number(),
-  proof: z.enum(['proven', 'mismatch', 'unproven']),
-  proofReason: z.string().optional(),
-  afterDataLoss,
-  rows: z.object({ total: z.number(), new: z.number() }),
-  bytes: z.object({ stream: z.number(), added: z.number() }),
-  chunks: z.object({ new: z.number(), total: z.number() }),
-  warnings: z.array(z.string()),
-  durationMs: z.number(),
-});
-export type BackupResult = z.infer<typeof backupResultSchema>;
 
 /** The progress that a backup job reports about once a second (BullMQ's `progress`). */
 export const backupProgressSchema = z.object({

@@ -67,14 +67,14 @@ describe('an event', () => {
 });
 
 describe('the events of a committed backup', () => {
-  it('are backup.committed, plus an event with the reason if the snapshot is not verified', () => {
+  it('are backup.committed, after an event with the reason if the snapshot is not verified', () => {
     const types = (proof: 'proven' | 'unproven' | 'mismatch'): string[] =>
       outcomeEvents(BACKUP, { ...RESULT, proof, proofReason: 'because' }).map(({ type }) => type);
     expect(types('proven')).toEqual(['backup.committed']);
-    expect(types('unproven')).toEqual(['backup.committed', 'backup.unproven']);
-    expect(types('mismatch')).toEqual(['backup.committed', 'backup.mismatch']);
-    const [, second] = outcomeEvents(BACKUP, { ...RESULT, proof: 'unproven', proofReason: 'because' });
-    expect(second!.data).toMatchObject({ reason: 'because', snapshot: RESULT.snapshot });
+    expect(types('unproven')).toEqual(['backup.unproven', 'backup.committed']);
+    expect(types('mismatch')).toEqual(['backup.mismatch', 'backup.committed']);
+    const [first] = outcomeEvents(BACKUP, { ...RESULT, proof: 'unproven', proofReason: 'because' });
+    expect(first!.data).toMatchObject({ reason: 'because', snapshot: RESULT.snapshot });
   });
 
   it('stay small however many warnings the backup has', () => {

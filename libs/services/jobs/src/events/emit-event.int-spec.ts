@@ -87,7 +87,7 @@ await describeWith(requireRedis(), 'emitting events', (program) => {
     const result = { ...RESULT, proof: 'mismatch', proofReason: 'b differs' } as const;
     const backup = randomUUID();
     const emitted = await emitOutcome(redis, backup, result);
-    expect(emitted.map(({ event }) => event.type)).toEqual(['backup.committed', 'backup.mismatch']);
+    expect(emitted.map(({ event }) => event.type)).toEqual(['backup.mismatch', 'backup.committed']);
     expect(await emitOutcome(redis, backup, result)).toEqual([]);
     expect(await stream()).toHaveLength(2);
     // Another process has already emitted one of the two events.

@@ -1,6 +1,7 @@
 import { DAY_MS } from '@etcd-kloset/timing';
 import { type BackupResult } from '../backup/backup-job.ts';
 import { type BackupOrigin } from '../backup/backup-origin.ts';
+import { type JobFailure } from '../queues/job-state.ts';
 import { JobsError } from '../errors.ts';
 import { type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
@@ -174,23 +175,33 @@ const MAX_WARNINGS = 20;
 const MAX_WARNING_LENGTH = 500;
 
 /**
- * Builds the events for a committed backup: `backup.committed`, followed by `backup.unproven` or
- * `backup.mismatch` if the snapshot is not verified.
+ * Builds the events of a backup that has stored its snapshot. The last one is `backup.committed`, or `backup.failed` if
+ * the snapshot is doubtful. `backup.mismatch` or `backup.unproven` precedes it, unless all members that answered agree
+ * and are a majority.
  */
 export function outcomeEvents(
   backupId: string,
   result: BackupResult,
-  options: Pick<EmitOptions, 'traceparent' | 'source' | 'time'> & { readonly origin?: BackupOrigin } = {},
+  options: Pick<EmitOptions, 'traceparent' | 'source' | 'time'> & {
+    readonly origin?: BackupOrigin;
+    readonly error?: JobFailure | undefined;
+  } = {},
 ): CloudEvent[] {
-  const { cluster, store, snapshot, proof } = result;
-  const backupFields = { backup: backupId, cluster, store, ...options.origin };
+  const { cluster, store, snapshot, proof, corruptMembers } = result;
+  const { origin, error } = options;
+  const backupFields = { backup: backupId, cluster, store, ...origin };
   const warnings = result.warnings.slice(0, MAX_WARNINGS).map((text) => text.slice(0, MAX_WARNING_LENGTH));
-  const reportedResult = { ...result, warnings };
-  const committedEvent = makeEvent('backup.committed', { ...backupFields, result: reportedResult }, options);
-  if (proof === 'proven') return [committedEvent];
-  const proofReason = result.proofReason ?? 'No reason was given.';
-  const proofEventData = { ...backupFields, snapshot, reason: proofReason };
-  return [committedEvent, makeEvent(`backup.${proof}`, proofEventData, options)];
+  const finalEvent =
+    error === undefined
+      ? makeEvent('backup.committed', { ...backupFields, result: { ...result, warnings } }, options)
+      : makeEvent('backup.failed', { ...backupFields, error, snapshot }, options);
+  if (proof === 'proven' && corruptMembers === undefined) return [finalEvent];
+  const reason =
+    corruptMembers === undefined
+      ? (result.proofReason ?? 'No reason was given.')
+      : `the data in ${corruptMembers.join(', ')} differs from that of the majority`;
+  const type = proof === 'unproven' ? 'backup.unproven' : 'backup.mismatch';
+  return [makeEvent(type, { ...backupFields, snapshot, reason }, options), finalEvent];
 }
 
 /**

@@ -142,8 +142,12 @@ export const eventSchemas = {
    * is verified.
    */
   'backup.committed': z.object({ ...backupFields, result: backupResultSchema }),
-  'backup.failed': z.object({ ...backupFields, error: failure }),
-  /** Follows `backup.committed` when the stored snapshot could not be verified. */
+  'backup.failed': z.object({
+    ...backupFields,
+    error: failure,
+    snapshot: z.string().optional().meta({ description: 'Set if the snapshot is stored, but doubtful.' }),
+  }),
+  /** Precedes the final event if the stored snapshot could not be verified. */
   'backup.unproven': z.object({ ...backupFields, snapshot: z.string(), reason: z.string() }),
   'backup.mismatch': z.object({ ...backupFields, snapshot: z.string(), reason: z.string() }),
   /** A request was rejected, for example because the cluster is unknown. */

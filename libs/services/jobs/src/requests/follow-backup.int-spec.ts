@@ -129,7 +129,7 @@ await describeWith(requireRedis(), 'following a backup request', (program) => {
   it.each(['unproven', 'mismatch'] as const)('returns a result whose proof is %s', async (proof) => {
     serve({ backup: (cluster): BackupResult => ({ ...RESULT, cluster, proof, proofReason: 'because' }) });
     const { request } = await ask('prod');
-    expect(eventTypes(await follow(request)).slice(-2)).toEqual(['backup.committed', `backup.${proof}`]);
+    expect(eventTypes(await follow(request)).slice(-2)).toEqual([`backup.${proof}`, 'backup.committed']);
     expect(await waitForBackup(redis, request)).toMatchObject({ proof, proofReason: 'because' });
   });
 
@@ -159,8 +159,8 @@ await describeWith(requireRedis(), 'following a backup request', (program) => {
     ['committed', undefined, ['backup.committed']],
     [
       'mismatch',
-      (): BackupResult => ({ ...RESULT, proof: 'mismatch' }),
-      ['backup.committed', 'backup.mismatch'],
+      (): BackupResult => ({ ...RESULT, corruptMembers: ['b'] }),
+      ['backup.mismatch', 'backup.committed'],
     ],
     ['failed', failing, ['backup.failed']],
   ])('falls back to the job state if the events are missing: %s', async (_what, backup, types) => {

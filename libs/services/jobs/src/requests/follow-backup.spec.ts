@@ -54,12 +54,12 @@ describe('RequestTracker', () => {
     expect(tracker.ended).toBe(true);
   });
 
-  it.each(['unproven', 'mismatch'] as const)('ends only after the backup.%s event', (proof) => {
+  it.each(['unproven', 'mismatch'] as const)('continues after the backup.%s event', (proof) => {
     const tracker = new RequestTracker(request);
-    const [committed, doubt] = outcome(request, proof);
-    feed(tracker, [requested(request, request), committed!]);
+    const [doubt, committed] = outcome(request, proof);
+    expect(feed(tracker, [requested(request, request), doubt!])).toContain(`backup.${proof}`);
     expect(tracker.ended).toBe(false);
-    expect(feed(tracker, [doubt!])).toEqual([`backup.${proof}`]);
+    feed(tracker, [committed!]);
     expect(tracker.ended).toBe(true);
   });
 

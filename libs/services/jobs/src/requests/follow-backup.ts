@@ -20,14 +20,13 @@ export interface FollowBackupOptions {
   readonly progress?: boolean;
 }
 
+const FINAL_TYPES: readonly EventType[] = ['request.refused', 'backup.committed', 'backup.failed'];
 const TYPES: readonly EventType[] = [
   'backup.requested',
-  'request.refused',
   'backup.started',
-  'backup.committed',
   'backup.unproven',
   'backup.mismatch',
-  'backup.failed',
+  ...FINAL_TYPES,
 ];
 
 /** The tolerated skew between the requester's clock and the Redis clock, from which stream ids are made. */
@@ -39,7 +38,7 @@ const LATE_MS = 10_000;
 
 /**
  * Yields the events of a request in order, including past ones. The final event is `request.refused`,
- * `backup.failed` or `backup.committed`; an unverified snapshot adds `backup.unproven` or `backup.mismatch`.
+ * `backup.failed` or `backup.committed`.
  * If the request joined another backup, that backup is followed. If the stream has dropped the final event,
  * it is rebuilt from the job's state with the same id.
  *
@@ -134,8 +133,6 @@ export class RequestTracker {
   /** Backup events, except progress, that arrived before the request's backup id was known. */
   #bufferedEvents: CloudEvent[] = [];
   readonly #seenIds = new Set<string>();
-  #committedEvent: CloudEvent<'backup.committed'> | undefined;
-  #sawProofEvent = false;
   #hasEnded = false;
 
   constructor(requestId: string) {
@@ -184,21 +181,8 @@ export class RequestTracker {
     if (this.#seenIds.has(event.id)) return [];
     // Progress events arrive every second, so their ids are not remembered and duplicates may pass.
     if (!isEventOfType(event, 'backup.progress')) this.#seenIds.add(event.id);
-    if (isEventOfType(event, 'backup.committed')) this.#committedEvent = event;
-    if (isEventOfType(event, 'backup.unproven') || isEventOfType(event, 'backup.mismatch'))
-      this.#sawProofEvent = true;
-    this.#hasEnded =
-      isEventOfType(event, 'request.refused') ||
-      isEventOfType(event, 'backup.failed') ||
-      this.#areCommitAndProofKnown();
+    this.#hasEnded = FINAL_TYPES.includes(event.type);
     return [event];
-  }
-
-  #areCommitAndProofKnown(): boolean {
-    return (
-      this.#committedEvent !== undefined &&
-      (this.#committedEvent.data.result.proof === 'proven' || this.#sawProofEvent)
-    );
   }
 }
 
@@ -215,9 +199,8 @@ export interface WaitForBackupOptions {
 }
 
 /**
- * Waits for the outcome of a request. Any committed snapshot is a success, so check `result.proof` to see
- * whether it is verified. Throws a `JobsError` with the code of the failure or refusal (such as
- * `etcd.unreachable`), or the reason of the aborted signal.
+ * Waits until a request's backup has succeeded. Throws a `JobsError` with the code of the failure or refusal (such as
+ * `etcd.unreachable` or `backup.not-proven`), or the reason of the aborted signal.
  */
 export async function waitForBackup(
   redis: RedisHandle,
@@ -230,5 +213,20 @@ export async function waitForBackup(
       throw failureToError(event.data.error);
   }
   // The loop ends without a final event only if the signal was aborted.
+  throw options.signal?.reason as Error;
+}
+
+/** Like {@link waitForBackup}, but returns the id of the stored snapshot, also if that is doubtful. */
+export async function waitForStoredSnapshot(
+  redis: RedisHandle,
+  requestId: string,
+  options: WaitForBackupOptions = {},
+): Promise<string> {
+  for await (const event of followBackup(redis, requestId, options)) {
+    if (isEventOfType(event, 'backup.committed')) return event.data.result.snapshot;
+    if (isEventOfType(event, 'backup.failed') && event.data.snapshot !== undefined) return event.data.snapshot;
+    if (isEventOfType(event, 'backup.failed') || isEventOfType(event, 'request.refused'))
+      throw failureToError(event.data.error);
+  }
   throw options.signal?.reason as Error;
 }

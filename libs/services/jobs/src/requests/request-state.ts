@@ -120,10 +120,11 @@ const NO_REASON: JobFailure = {
 
 /**
  * The result or failure of a backup, with the events that report it. Their ids are the same in every process.
+ * A backup whose snapshot is stored but doubtful has both.
  */
 export type BackupOutcome = { readonly events: CloudEvent[] } & (
   | { readonly result: BackupResult; readonly error?: undefined }
-  | { readonly result?: undefined; readonly error: JobFailure }
+  | { readonly result?: BackupResult; readonly error: JobFailure }
 );
 
 /**
@@ -139,10 +140,16 @@ export async function backupOutcome(
   state: 'completed' | 'failed',
   options: Pick<EventOptions, 'source' | 'time'> = { source: redis.source },
 ): Promise<BackupOutcome> {
-  const { backup, store, cluster } = job.data as BackupJob;
+  const { backup, store, cluster, doubtfulResult } = job.data as BackupJob;
   const origin = getBackupOrigin(job.data as BackupJob);
   if (state === 'failed') {
     const error = (await readJobFailure(redis, job)) ?? NO_REASON;
+    if (doubtfulResult !== undefined)
+      return {
+        result: doubtfulResult,
+        error,
+        events: outcomeEvents(backup, doubtfulResult, { ...options, origin, error }),
+      };
     return {
       error,
       events: [makeEvent('backup.failed', { backup, store, cluster, ...origin, error }, options)],

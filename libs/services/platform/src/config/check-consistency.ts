@@ -186,18 +186,12 @@ function checkClusterStoresExist(clusters: RawEntries, stores: readonly string[]
 function checkClusters({ clusters = {} }: ValidSections): Finding[] {
   return Object.entries(clusters).flatMap(([name, cluster]) => {
     const buildSettingPath = (...keys: string[]) => ['clusters', name, ...keys];
-    const { tls, auth, proof, requireProof, fullEvery } = cluster;
+    const { tls, auth, proof, fullEvery } = cluster;
     const findings = checkCertificateKeyPair(buildSettingPath('tls'), tls);
     if (auth !== undefined && (auth.passwordFile === undefined) === (auth.passwordEnv === undefined)) {
       findings.push({
         path: buildSettingPath('auth'),
         message: 'needs one of passwordFile and passwordEnv.',
-      });
-    }
-    if (requireProof && proof === 'none') {
-      findings.push({
-        path: buildSettingPath('requireProof'),
-        message: 'cannot be combined with proof: none.',
       });
     }
     if (fullEvery !== undefined && proof !== 'all')

@@ -142,12 +142,11 @@ export const clusterDefinitionSchema = z.strictObject({
   }),
   proof: z.enum(['all', 'source', 'none']).default('all').meta({
     description:
-      'Which members verify each snapshot by their hash: all voters, the member that was read, or none.',
+      'Which members verify each snapshot by their hash: all voters, the member that was read, or none, which accepts unverified snapshots.',
   }),
-  requireProof: z
-    .boolean()
-    .default(false)
-    .meta({ description: 'Counts a backup as failed if it is stored but not verified.' }),
+  requireProof: z.boolean().default(true).meta({
+    description: 'An unverified backup fails with either value. Only `proof: none` accepts it.',
+  }),
   fullEverySeconds: z
     .number()
     .int()

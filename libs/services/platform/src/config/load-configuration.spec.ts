@@ -147,7 +147,7 @@ clusters:
       followSeconds: 60,
       labels: {},
       proof: 'all',
-      requireProof: false,
+      requireProof: true,
       attach: [at('pki')],
       origin: 'configuration',
     });

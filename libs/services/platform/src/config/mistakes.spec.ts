@@ -296,7 +296,6 @@ frobnicate: 1
       'auth: { user: u, passwordEnv: "s3cret!" }',
       'auth.passwordEnv is not the name of a variable: give the name, not the password.',
     ],
-    ['proof: none, requireProof: true', 'requireProof cannot be combined with proof: none.'],
     ['schedule: { cron: "* * * * * *" }', 'schedule.cron is not a cron expression of five fields'],
     ['schedule: { cron: "0 0 31 2 *" }', 'schedule.cron is not a cron expression that ever fires'],
     ['schedule: { cron: "H 3 * * THU" }', 'schedule.cron has an H, which is not supported'],

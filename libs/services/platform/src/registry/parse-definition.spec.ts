@@ -25,7 +25,7 @@ describe('a definition', () => {
       objectiveSeconds: undefined,
       labels: {},
       proof: 'all',
-      requireProof: false,
+      requireProof: true,
       attach: undefined,
       origin: 'store',
     });
@@ -42,7 +42,7 @@ describe('a definition', () => {
       followSeconds: 60,
       labels: { team: 'a' },
       proof: 'source' as const,
-      requireProof: true,
+      requireProof: false,
       attach: ['a/pki.yaml'],
     };
     const parsed = parseDefinition(whole);
@@ -78,7 +78,6 @@ describe('a definition', () => {
     [{ attach: ['a', '/etc/shadow'] }, 'attach[1] is not the name of a file below secrets.folder'],
     [{ attach: ['a/ca.crt', 'b/ca.crt'] }, 'attach has two files with the same name'],
     [{ origin: 'configuration' }, 'origin is not a key here'],
-    [{ proof: 'none', requireProof: true }, 'requireProof cannot be combined with proof: none.'],
     [{ proof: 's3cret' }, 'proof is not one of all, source, none.'],
     [{ schedule: { cron: '* * * * * *' } }, 'schedule.cron is not a cron expression of five fields'],
     [{ schedule: { cron: '0 * * * *', timeZone: 's3cret' } }, 'schedule.timeZone is not a known time zone'],

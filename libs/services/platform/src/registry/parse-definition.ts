@@ -73,7 +73,6 @@ function findRuleViolations(
     tls,
     auth,
     proof,
-    requireProof,
     fullEverySeconds,
     attach = [],
     storedSecrets,
@@ -126,9 +125,6 @@ function findRuleViolations(
   ];
   if (new Set(attachmentNames).size < attachmentNames.length)
     findings.push({ path: ['attach'], message: 'has two files with the same name.' });
-  if (requireProof && proof === 'none') {
-    findings.push({ path: ['requireProof'], message: 'cannot be combined with proof: none.' });
-  }
   if (fullEverySeconds !== undefined && proof !== 'all')
     findings.push({ path: ['fullEverySeconds'], message: NEEDS_PROOF });
   return findings;

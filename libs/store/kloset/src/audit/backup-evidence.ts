@@ -17,6 +17,7 @@ import {
 } from '../journal/journal.ts';
 import { readValidMarkers } from '../markers/markers.ts';
 import { readSnapshotHistory, type SnapshotHistory } from '../snapshots/snapshot-history.ts';
+import { isVerifiedOrWaived } from '../snapshots/judge-backup.ts';
 
 const snapshotSchema = z.object({
   id: z.string(),
@@ -164,7 +165,7 @@ function listSnapshotFacts(
     ...(summary.request !== undefined &&
       summary.request.requesters.length > 0 && { requesters: summary.request.requesters }),
     countsTowardsRpo:
-      (summary.proof === 'proven' || isIntactDecodedImport(summary)) &&
+      (isVerifiedOrWaived(summary) || isIntactDecodedImport(summary)) &&
       !incomplete.has(id) &&
       !isBackdatedId(id) &&
       summary.lastUnambiguousId === undefined &&

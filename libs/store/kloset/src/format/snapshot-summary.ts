@@ -81,6 +81,8 @@ export const summarySchema = z.object({
     alarms: z.array(z.object({ memberId: z.string(), alarm: z.string() })),
     /** Absent if etcd did not report its quota. */
     database: databaseUsageSchema.optional(),
+    /** Set if the members that the backup reached had no quorum. */
+    lackedQuorum: z.literal(true).optional(),
     /** When the client certificate of the backup expires. */
     certificateExpiresAt: z.iso.datetime().optional(),
     /** Set if the v2 API had keys, or hid them behind its authentication. The snapshot does not contain them. */
