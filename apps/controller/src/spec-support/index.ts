@@ -4,3 +4,4 @@ export { openController } from '../open-controller.ts';
 export { FakeKube } from './fake-kube.ts';
 export { KubeClient } from '../kube/kube-client.ts';
 export { findKubeconfig } from '../kube/kubeconfig.ts';
+export { runBackupWithApi } from './run-backup-with-api.ts';

@@ -144,10 +144,11 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
     remedy: backUp,
   },
   {
-    title: 'no member verifies a backup',
+    title: 'too few members verify a backup',
     code: 'backup.unverified',
-    cause: (site) => site.backUp('--proof', 'none'),
-    says: 'no member was asked',
+    options: () => ({ etcd: { members: 3 } }),
+    cause: (site) => site.command(['backup', ...site.source, '--proof', 'source'], 3),
+    says: '1 of 3 voters confirmed it',
     remedy: backUp,
   },
   {

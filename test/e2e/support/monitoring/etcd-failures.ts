@@ -257,7 +257,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
     async cause(site) {
       site.etcd = site.own(await EtcdCluster.start());
       await site.etcd.etcdctl(['put', '/other', 'data']);
-      await site.backUp();
+      await site.command(['backup', ...site.source], 3);
     },
     async remedy(site) {
       await site.confirmWithCommand();
@@ -308,7 +308,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
     options: () => ({ etcd: { members: 3 } }),
     async cause(site) {
       repairs.set(site, await falsifyMember(site));
-      await site.command(['backup', ...site.source], 3);
+      await site.backUp();
     },
     async remedy(site) {
       await repairs.get(site)!();

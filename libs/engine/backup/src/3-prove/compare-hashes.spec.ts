@@ -2,7 +2,7 @@ import { EtcdError, type Member, type MemberHash } from '@etcd-kloset/etcd';
 import { hashKV, RowLog, RowRuns } from '@etcd-kloset/mvcc';
 import { buildEtcdFile, scanInSlices, ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
 import { type MemberAnswer } from './member-hashes.ts';
-import { compareHashes, buildUnverifiedVerdict, type ProofBasis } from './compare-hashes.ts';
+import { compareHashes, buildUnverifiedVerdict, type ProofBasis, findOpposingMajority } from './compare-hashes.ts';
 
 const scratch = new ScratchFolder();
 afterAll(() => scratch.remove());
@@ -132,9 +132,9 @@ describe('a snapshot is verified', () => {
 describe('a snapshot is a mismatch', () => {
   it.each<[string, MemberAnswer[], Partial<ProofBasis>, string]>([
     [
-      'when another voter differs',
+      'when another voter differs, and those that agree are no majority',
       [source(), answer('2'), answer('3', { off: 1 })],
-      {},
+      { voters: 5 },
       'the data in member-3 differs from the snapshot and member-1, member-2',
     ],
     [
@@ -165,6 +165,21 @@ describe('a snapshot is a mismatch', () => {
       reason: expect.stringContaining(reason) as string,
     });
     expect(verdict.hashKV.some(({ equal }) => !equal)).toBe(true);
+  });
+});
+
+describe('a corrupt member', () => {
+  it('does not keep the majority from verifying a snapshot', async () => {
+    const verdict = await compareHashes([source(), answer('2'), answer('3', { off: 1 })], basis());
+    expect(verdict).toMatchObject({ proof: 'proven', hashKV: [{ equal: true }, { equal: true }, { equal: false }] });
+  });
+
+  it.each([
+    [1, ['2', '3']],
+    [2, []],
+  ])('is outvoted as the source only if the others agree with each other (%d)', async (off, majority) => {
+    const verdict = await compareHashes([source(), answer('2', { off: 1 }), answer('3', { off })], basis());
+    expect(findOpposingMajority(verdict, 3)).toEqual(majority);
   });
 });
 
