@@ -2,9 +2,8 @@ import { Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 
 async function handle({ name, data: event }) {
-  const { cluster, clusterLabels, labels, requesters, result } = event.data;
-  const ok = result?.proof === 'proven' && !result.afterDataLoss;
-  console.log(name, cluster, JSON.stringify({ ok, clusterLabels, labels, requesters }));
+  const { cluster, clusterLabels, labels, requesters } = event.data;
+  console.log(name, cluster, JSON.stringify({ clusterLabels, labels, requesters }));
 }
 
 const connection = new Redis(process.env.REDIS_URL, { maxRetriesPerRequest: null });

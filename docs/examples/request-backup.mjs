@@ -26,5 +26,4 @@ while (!outcomes.has(id)) {
   }
 }
 console.log(outcomes.get(id).summary);
-const { result } = outcomes.get(id).data;
-process.exit(result?.proof === 'proven' && !result.afterDataLoss ? 0 : 1);
+process.exit(outcomes.get(id).type === 'backup.committed' ? 0 : 1);

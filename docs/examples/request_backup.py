@@ -27,8 +27,7 @@ async def main(cluster: str) -> int:
                 if event["type"] in ("backup.committed", "backup.failed", "request.refused"):
                     outcomes[data.get("backup") or data["request"]] = event
     print(outcomes[wanted]["summary"])
-    result = outcomes[wanted]["data"].get("result", {})
-    return 0 if result.get("proof") == "proven" and not result.get("afterDataLoss") else 1
+    return 0 if outcomes[wanted]["type"] == "backup.committed" else 1
 
 
 sys.exit(asyncio.run(main(sys.argv[1])))

@@ -10,6 +10,8 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      podFailurePolicy: # Exit code 3: the snapshot is stored, but doubtful. A retry would not help.
+        rules: [{ action: FailJob, onExitCodes: { operator: In, values: [3] } }]
       template:
         spec:
           restartPolicy: Never
@@ -21,7 +23,7 @@ spec:
           containers:
             - name: backup
               image: debian:stable-slim
-              command: [/opt/etcd-kloset/etcd-kloset, backup, --require-proof]
+              command: [/opt/etcd-kloset/etcd-kloset, backup]
               env:
                 # Set your store and cluster name.
                 - { name: ETCD_KLOSET_STORE, value: 's3://etcd-backups/prod?region=eu-central-1' }

@@ -32,7 +32,7 @@ spec:
     spec:
       backoffLimit: 2
       activeDeadlineSeconds: 3000
-      # Exit code 3: the snapshot is stored, but the members hold different data. A retry would not help.
+      # Exit code 3: the snapshot is stored, but doubtful. A retry would not help.
       podFailurePolicy:
         rules:
           - action: FailJob
@@ -49,7 +49,7 @@ spec:
             - name: backup
               # Set your image.
               image: registry.example.net/etcd-kloset/cli:0.7.0
-              args: [backup, --require-proof, --json]
+              args: [backup, --json]
               env:
                 # Set your store and cluster name.
                 - { name: ETCD_KLOSET_STORE, value: 's3://etcd-backups/prod?region=eu-central-1' }

@@ -1,13 +1,4 @@
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -119,6 +110,20 @@ await describeWith(requireEtcd(), 'importing files of a real etcd', (tools: Etcd
     }
   });
 
+  it('exits with 3 for a file that differs from its checksum, and with 1 for a broken link in a folder', async () => {
+    mkdirSync(at('flawed'));
+    const bytes = readFileSync(at('one.db'));
+    writeFileSync(at('flawed/one.db'), bytes.fill(0, bytes.length - 32));
+    const options = [...owner, '--cluster', 'flawed', '--skip-hash-check'];
+    for (const input of ['flawed/one.db', 'flawed'])
+      expect(await program.run(['import', at(input), ...options])).toMatchObject({ code: 3 });
+    symlinkSync(at('unmounted/two.db'), at('flawed/two.db'));
+    expect(await program.run(['import', at('flawed'), ...options])).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/not imported: .*two\.db/) as string,
+    });
+  });
+
   it('refuses a truncated file, and the latest snapshot stays the same', async () => {
     const where = [...owner, '--cluster', 'half'];
     const whole = await program.runAndParseJson<ImportedFile>([
@@ -212,8 +217,9 @@ await describeWith(requireEtcd(), 'importing files of a real etcd', (tools: Etcd
     writeFileSync(at('backups/snapshot_2026-05-01_020304.db.gz'), gzipSync(readFileSync(at('one.db'))));
     writeFileSync(at('backups/README'), 'backups');
     const words = ['import', at('backups'), ...owner, '--cluster', 'folder', '--time-zone', 'UTC'];
-    const first = await program.runAndParseJson<ImportedFolder>(words);
-    expect(first).toMatchObject({ imported: 2, present: 0, passedOver: 1, failed: 0 });
+    const first = await program.run([...words, '--json']);
+    expect(first).toMatchObject({ code: 5, stderr: expect.stringMatching(/skipped: .*README/) as string });
+    expect(JSON.parse(first.stdout) as ImportedFolder).toMatchObject({ imported: 2, present: 0, passedOver: 1, failed: 0 });
     const listed = await program.runAndParseJson<SnapshotDocument[]>([
       'snapshots',
       ...owner,

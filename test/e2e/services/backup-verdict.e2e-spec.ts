@@ -119,7 +119,8 @@ await describeWith(Promise.all([requireEtcd('3.5'), requireRedis()]), 'a backup'
         attempts: { made: 1 },
         result: { snapshot },
       });
-      const events: CloudEvent[] = await Array.fromAsync(followBackup(system.redis, job!));
+      const events: CloudEvent[] = [];
+      for await (const event of followBackup(system.redis, job!)) events.push(event);
       expect(events.at(-1)).toMatchObject(
         failure === undefined
           ? { type: 'backup.committed', data: { result: { snapshot } } }

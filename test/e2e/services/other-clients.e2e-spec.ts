@@ -175,7 +175,7 @@ await describeWith(tools, 'clients that use no etcd-kloset package', ([{ program
     await member.start({ extraFlags: ['--initial-cluster', `${member.name}=${member.peerUrl}`] });
     for (const [file, program] of examples)
       await expect(runAsTeam(file, program, 'fixed-1')).rejects.toMatchObject({
-        stdout: expect.stringContaining('lacks the earlier data') as string,
+        stdout: expect.stringContaining('backup.after-data-loss') as string,
       });
   });
 });

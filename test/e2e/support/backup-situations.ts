@@ -1,13 +1,12 @@
 /* The verdict that every interface must give on a backup. `backup-verdict.e2e-spec.ts` runs this table. */
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { type EtcdCluster, type EtcdMember } from '@etcd-kloset/testing';
 
 export interface Stage {
   readonly etcd: EtcdCluster;
   /** Stores an earlier snapshot, which does not count as the scheduled one of this hour. */
-  readonly backUp: () => Promise<SnapshotSummary>;
+  readonly backUp: () => Promise<unknown>;
   readonly confirm: () => Promise<void>;
 }
 
@@ -58,13 +57,15 @@ export const SITUATIONS: readonly Situation[] = [
     title: 'a corrupt member that is read first',
     cluster: 'outvoted',
     members: 3,
-    async arrange({ etcd, backUp }) {
+    async arrange({ etcd }) {
       await (await etcd.createClient()).put(KEY, VALUE);
       // A linearizable read through a member waits until it has applied the write.
       for (const index of etcd.members.keys()) await (await etcd.createClient(index)).range(KEY);
-      const { member: source } = (await backUp()).etcd;
-      corruptMember = etcd.members.find(({ name }) => name === source)!;
+      const index = (await etcd.waitForLeaderIndex()) === 0 ? 1 : 0;
+      corruptMember = etcd.members[index]!;
       await falsifyValue(corruptMember);
+      // A backup prefers the follower with the smallest database.
+      await etcd.etcdctl(['defrag'], { member: index });
     },
     problem: 'etcd.corrupt',
     says: 'is outvoted',

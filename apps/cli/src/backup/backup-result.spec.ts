@@ -1,4 +1,6 @@
-import { collectLabels } from './backup-result.ts';
+import { type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type Report } from '../output/report.ts';
+import { collectLabels, printEncryptionKeyNotes } from './backup-result.ts';
 
 describe('a backup', () => {
   it('accepts a repeated label only with the same value', () => {
@@ -22,6 +24,9 @@ describe('a backup', () => {
       keys: 5,
       encrypted: [{ provider: 'kms', key: 'k1', resources: ['secrets'], values: 2 }],
     };
-    expect(reported({ kubernetes }).notes).toEqual([expect.stringMatching(/provider kms, key k1.*--attach/)]);
+    const notes: string[] = [];
+    const summary = { attachments: [], kubernetes } as unknown as SnapshotSummary;
+    printEncryptionKeyNotes(summary, { note: (sentence) => void notes.push(sentence) } as Report);
+    expect(notes).toEqual([expect.stringMatching(/provider kms, key k1.*--attach/)]);
   });
 });

@@ -13,6 +13,5 @@ for await (const { type, data } of followBackup(redis, request, { progress: true
   else if ('error' in data) console.error(type, data.error.code, data.error.message);
   else console.log(type);
   if ('error' in data) process.exitCode = 1;
-  if ('result' in data && (data.result.proof !== 'proven' || data.result.afterDataLoss)) process.exitCode = 1;
 }
 await redis.close();

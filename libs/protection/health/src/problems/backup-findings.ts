@@ -83,7 +83,7 @@ function* findRpoProblems(
     yield { code: 'backup.missing', cause, remedy, action };
     return;
   }
-  const backupDescription = `The newest ${restorable.isImport ? 'imported ' : restorable.proof === 'proven' ? 'verified ' : ''}backup, ${restorable.id},`;
+  const backupDescription = `The newest ${restorable.isImport ? 'imported ' : restorable.proof === 'unproven' ? '' : 'verified '}backup, ${restorable.id},`;
   const takenAtMs = Date.parse(restorable.time);
   const ageMs = +now - takenAtMs;
   const overdueAdvice = restorable.isImport

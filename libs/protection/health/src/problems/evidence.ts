@@ -144,7 +144,7 @@ export interface BackupEvidence {
   /** The snapshot that `latest` means. */
   readonly latest: SnapshotEvidence | undefined;
   /** The newest snapshot that counts towards the RPO and has all its objects. */
-  readonly restorable: Pick<SnapshotEvidence, 'id' | 'time' | 'isImport'> | undefined;
+  readonly restorable: (Pick<SnapshotEvidence, 'id' | 'time' | 'isImport'> & Partial<Pick<SnapshotEvidence, 'proof'>>) | undefined;
   /** Ids of snapshots newer than `restorable` that would count towards the RPO, but have lost objects. */
   readonly incomplete: readonly string[];
   /** Ids of snapshots that were written with a revoked key. */

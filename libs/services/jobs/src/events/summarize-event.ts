@@ -28,11 +28,11 @@ const SUMMARIES: { readonly [Type in EventType]: (data: EventData<Type>) => stri
   'backup.started': (d) => `The backup of ${formatCluster(d)} started.`,
   'backup.progress': (d) => `The backup of ${formatCluster(d)} is in the ${d.progress.stage} stage.`,
   'backup.committed': (d) =>
-    `The backup of ${formatCluster(d)} at revision ${d.result.revision} is in ${formatStore(d)} (proof: ${d.result.proof})${formatDataLoss(d.result)}.`,
+    `The backup of ${formatCluster(d)} at revision ${d.result.revision} is in ${formatStore(d)} (proof: ${d.result.proof}).`,
   'backup.failed': (d) =>
     d.error.code === 'backup.cancelled'
       ? `The backup of ${formatCluster(d)} was cancelled.`
-      : `The backup of ${formatCluster(d)} failed ${formatErrorCode(d)}.`,
+      : `The backup of ${formatCluster(d)} failed ${formatErrorCode(d)}.${d.snapshot === undefined ? '' : ` Its doubtful snapshot ${d.snapshot} is stored.`}`,
   'backup.unproven': (d) =>
     `The latest snapshot of ${formatCluster(d)} is stored, but could not be verified.`,
   'backup.mismatch': (d) => `The members of ${formatCluster(d)} hold different data.`,
