@@ -1,4 +1,14 @@
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync, symlinkSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+  symlinkSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -219,7 +229,12 @@ await describeWith(requireEtcd(), 'importing files of a real etcd', (tools: Etcd
     const words = ['import', at('backups'), ...owner, '--cluster', 'folder', '--time-zone', 'UTC'];
     const first = await program.run([...words, '--json']);
     expect(first).toMatchObject({ code: 5, stderr: expect.stringMatching(/skipped: .*README/) as string });
-    expect(JSON.parse(first.stdout) as ImportedFolder).toMatchObject({ imported: 2, present: 0, passedOver: 1, failed: 0 });
+    expect(JSON.parse(first.stdout) as ImportedFolder).toMatchObject({
+      imported: 2,
+      present: 0,
+      passedOver: 1,
+      failed: 0,
+    });
     const listed = await program.runAndParseJson<SnapshotDocument[]>([
       'snapshots',
       ...owner,

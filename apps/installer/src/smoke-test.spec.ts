@@ -55,7 +55,10 @@ describe('the smoke test', () => {
   });
 
   it('passes for an unverified backup that the services accept because of proof: none', async () => {
-    expect(await runWithJob([committed('unproven')])).toEqual([true, expect.stringContaining('proof: unproven')]);
+    expect(await runWithJob([committed('unproven')])).toEqual([
+      true,
+      expect.stringContaining('proof: unproven'),
+    ]);
   });
 
   it.each(['failed', 'delayed'])('fails with the cause when the job stays %s', async (state) => {

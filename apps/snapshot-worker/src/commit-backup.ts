@@ -1,5 +1,21 @@
-import { type BackupResult, emitEventsOnce, deleteChildResults, getBackupOrigin, JobsError, recordArrival, type StoredChunk, outcomeEvents, toJobFailure } from '@etcd-kloset/jobs/internal';
-import { type Cluster, clusterByName, type SnapshotSummary, withWritingEpoch, judgeBackup } from '@etcd-kloset/kloset';
+import {
+  type BackupResult,
+  emitEventsOnce,
+  deleteChildResults,
+  getBackupOrigin,
+  JobsError,
+  recordArrival,
+  type StoredChunk,
+  outcomeEvents,
+  toJobFailure,
+} from '@etcd-kloset/jobs/internal';
+import {
+  type Cluster,
+  clusterByName,
+  type SnapshotSummary,
+  withWritingEpoch,
+  judgeBackup,
+} from '@etcd-kloset/kloset';
 import {
   verifyChunkMac,
   commitDraft,

@@ -187,14 +187,14 @@ spec:
                     maxLength: 500
                     pattern: ^[^\x00-\x1f\x7f-\x9f]*$
                 proof:
-                  description: 'Which members verify each snapshot by their hash: all voters, the member that was read, or none.'
+                  description: 'Which members verify each snapshot by their hash: all voters, the member that was read, or none, which accepts unverified snapshots.'
                   type: string
                   enum:
                     - all
                     - source
                     - none
                 requireProof:
-                  description: Counts a backup as failed if it is stored but not verified.
+                  description: 'An unverified backup fails with either value. Only `proof: none` accepts it.'
                   type: boolean
                 fullEverySeconds:
                   description: 'The interval between full snapshots. Backups in between are incremental. Default: every backup is full.'

@@ -125,14 +125,14 @@ spec:
                   description: Connects only to the configured endpoints, not to the URLs that members advertise.
                   type: boolean
                 proof:
-                  description: 'Which members verify each snapshot by their hash: all voters, the member that was read, or none.'
+                  description: 'Which members verify each snapshot by their hash: all voters, the member that was read, or none, which accepts unverified snapshots.'
                   enum:
                     - all
                     - source
                     - none
                   type: string
                 requireProof:
-                  description: Counts a backup as failed if it is stored but not verified.
+                  description: 'An unverified backup fails with either value. Only `proof: none` accepts it.'
                   type: boolean
                 retention:
                   description: 'The name of a retention policy that controller.rules allows for this namespace. Default: the retention of the store.'

@@ -41,7 +41,11 @@ await describeWith(Promise.all([requireEtcd('3.5'), requireRedis()]), 'a backup'
   });
   afterAll(() => Promise.all([system.stop(), etcds[1].stop(), etcds[3].stop()]));
 
-  const asOwner = (cluster: string): string[] => [...storeArguments(system.stores['main']!), '--cluster', cluster];
+  const asOwner = (cluster: string): string[] => [
+    ...storeArguments(system.stores['main']!),
+    '--cluster',
+    cluster,
+  ];
 
   async function storeEarlierSnapshot(cluster: string, { endpoints }: EtcdCluster): Promise<SnapshotSummary> {
     const { folder: url, writerKeyFile } = system.stores['main']!;
@@ -56,86 +60,98 @@ await describeWith(Promise.all([requireEtcd('3.5'), requireRedis()]), 'a backup'
     const { problems } = JSON.parse(stdout) as {
       problems: { code: string; severity: string; causedBy?: string | null }[];
     };
-    return problems.flatMap(({ code, severity, causedBy }) => (severity === 'critical' && !causedBy ? code : []));
+    return problems.flatMap(({ code, severity, causedBy }) =>
+      severity === 'critical' && !causedBy ? code : [],
+    );
   }
 
-  describe.each(SITUATIONS.map((situation) => [situation.title, situation] as const))('of %s', (_, situation) => {
-    const { cluster, members, proof = 'all', failure, problem, says = '' } = situation;
-    // The host has a name of its own, because another interface's snapshot would make its backup unnecessary.
-    const hostCluster = `${cluster}-host`;
-    const outcome = failure === undefined ? 'succeeds' : `fails with ${failure}`;
-    const buildEnvironment = (name: string): NodeJS.ProcessEnv => ({
-      ETCD_KLOSET_STORE: system.stores['main']!.folder,
-      ETCD_KLOSET_WRITER_KEY_FILE: system.stores['main']!.writerKeyFile,
-      ETCD_KLOSET_CLUSTER: name,
-      ETCD_KLOSET_ENDPOINTS: etcds[members].endpoints.join(),
-      ETCD_KLOSET_PROOF: proof,
-    });
-
-    beforeAll(() =>
-      situation.arrange?.({
-        etcd: etcds[members],
-        async backUp() {
-          await storeEarlierSnapshot(hostCluster, etcds[members]);
-          return storeEarlierSnapshot(cluster, etcds[members]);
-        },
-        async confirm() {
-          for (const name of [cluster, hostCluster])
-            await confirmOpenIncidents((...words) => runJson([...words, ...asOwner(name)]));
-        },
-      }),
-    );
-
-    it(`${outcome} in the command line`, async () => {
-      const { code, stdout, stderr } = await runCommand(['backup', '--json'], buildEnvironment(cluster));
-      const { snapshot } = JSON.parse(stdout) as { snapshot: string };
-      expect({ code, stderr }).toEqual({
-        code: failure === undefined ? 0 : 3,
-        stderr: expect.stringMatching(failure === undefined ? says : `"${failure}".*${snapshot}`) as string,
+  describe.each(SITUATIONS.map((situation) => [situation.title, situation] as const))(
+    'of %s',
+    (_, situation) => {
+      const { cluster, members, proof = 'all', failure, problem, says = '' } = situation;
+      // The host has a name of its own, because another interface's snapshot would make its backup unnecessary.
+      const hostCluster = `${cluster}-host`;
+      const outcome = failure === undefined ? 'succeeds' : `fails with ${failure}`;
+      const buildEnvironment = (name: string): NodeJS.ProcessEnv => ({
+        ETCD_KLOSET_STORE: system.stores['main']!.folder,
+        ETCD_KLOSET_WRITER_KEY_FILE: system.stores['main']!.writerKeyFile,
+        ETCD_KLOSET_CLUSTER: name,
+        ETCD_KLOSET_ENDPOINTS: etcds[members].endpoints.join(),
+        ETCD_KLOSET_PROOF: proof,
       });
-    });
 
-    it(`${outcome} in a host's unit, which takes one snapshot per interval and reports one problem at most`, async () => {
-      const onHost = { ...buildEnvironment(hostCluster), ETCD_KLOSET_HOST_CONFIG: folder, STATE_DIRECTORY: folder };
-      const readHour = (): number => new Date().getUTCHours();
-      const hour = readHour();
-      const first = await runCommand(['run-unit', 'backup'], onHost);
-      const snapshot = SNAPSHOT_ID.exec(first.stdout)?.[0];
-      const second = await runCommand(['run-unit', 'backup'], onHost);
-      const code = failure === undefined ? 0 : 1;
-      expect([first, second]).toMatchObject([{ code }, { code }]);
-      expect(first.stderr.includes(`failed: snapshot ${snapshot!} is stored`)).toBe(failure !== undefined);
-      expect(second.stderr.includes(`this interval is ${snapshot!}`) || readHour() !== hour).toBe(true);
-      expect(await listCriticalIncidents(hostCluster)).toEqual(problem === undefined ? [] : [problem]);
-    });
+      beforeAll(() =>
+        situation.arrange?.({
+          etcd: etcds[members],
+          async backUp() {
+            await storeEarlierSnapshot(hostCluster, etcds[members]);
+            return storeEarlierSnapshot(cluster, etcds[members]);
+          },
+          async confirm() {
+            for (const name of [cluster, hostCluster])
+              await confirmOpenIncidents((...words) => runJson([...words, ...asOwner(name)]));
+          },
+        }),
+      );
 
-    it(`${outcome} in a BackupRun, its job, its final event and the gate`, async () => {
-      const run = await runBackupWithApi(system.apiUrl, system.apiKey, cluster);
-      const { snapshot, job } = run;
-      expect(snapshot).toMatch(SNAPSHOT_ID);
-      expect([run.phase, run.error?.code]).toEqual([failure === undefined ? 'Complete' : 'Failed', failure]);
-      expect(await getJson(system, `/v1/jobs/${job!}`)).toMatchObject({
-        state: failure === undefined ? 'committed' : 'failed',
-        attempts: { made: 1 },
-        result: { snapshot },
+      it(`${outcome} in the command line`, async () => {
+        const { code, stdout, stderr } = await runCommand(['backup', '--json'], buildEnvironment(cluster));
+        const { snapshot } = JSON.parse(stdout) as { snapshot: string };
+        expect({ code, stderr }).toEqual({
+          code: failure === undefined ? 0 : 3,
+          stderr: expect.stringMatching(failure === undefined ? says : `"${failure}".*${snapshot}`) as string,
+        });
       });
-      const events: CloudEvent[] = [];
-      for await (const event of followBackup(system.redis, job!)) events.push(event);
-      expect(events.at(-1)).toMatchObject(
-        failure === undefined
-          ? { type: 'backup.committed', data: { result: { snapshot } } }
-          : { type: 'backup.failed', data: { snapshot, error: { code: failure } } },
-      );
-      expect(events.some(({ type }) => type === 'backup.mismatch')).toBe(problem === 'etcd.corrupt');
-      const headers = { authorization: `Bearer ${system.apiKey}` };
-      const gate = await fetch(`${system.apiUrl}/v1/jobs/${job!}?wait=60`, { headers });
-      const answer = await gate.text();
-      expect([gate.status, (JSON.parse(answer) as { code?: string }).code]).toEqual(
-        failure === undefined ? [200, undefined] : [409, GATE_CODES[failure]],
-      );
-      expect(answer).toContain(snapshot);
-    });
-  });
+
+      it(`${outcome} in a host's unit, which takes one snapshot per interval and reports one problem at most`, async () => {
+        const onHost = {
+          ...buildEnvironment(hostCluster),
+          ETCD_KLOSET_HOST_CONFIG: folder,
+          STATE_DIRECTORY: folder,
+        };
+        const readHour = (): number => new Date().getUTCHours();
+        const hour = readHour();
+        const first = await runCommand(['run-unit', 'backup'], onHost);
+        const snapshot = SNAPSHOT_ID.exec(first.stdout)?.[0];
+        const second = await runCommand(['run-unit', 'backup'], onHost);
+        const code = failure === undefined ? 0 : 1;
+        expect([first, second]).toMatchObject([{ code }, { code }]);
+        expect(first.stderr.includes(`failed: snapshot ${snapshot!} is stored`)).toBe(failure !== undefined);
+        expect(second.stderr.includes(`this interval is ${snapshot!}`) || readHour() !== hour).toBe(true);
+        expect(await listCriticalIncidents(hostCluster)).toEqual(problem === undefined ? [] : [problem]);
+      });
+
+      it(`${outcome} in a BackupRun, its job, its final event and the gate`, async () => {
+        const run = await runBackupWithApi(system.apiUrl, system.apiKey, cluster);
+        const { snapshot, job } = run;
+        expect(snapshot).toMatch(SNAPSHOT_ID);
+        expect([run.phase, run.error?.code]).toEqual([
+          failure === undefined ? 'Complete' : 'Failed',
+          failure,
+        ]);
+        expect(await getJson(system, `/v1/jobs/${job!}`)).toMatchObject({
+          state: failure === undefined ? 'committed' : 'failed',
+          attempts: { made: 1 },
+          result: { snapshot },
+        });
+        const events: CloudEvent[] = [];
+        for await (const event of followBackup(system.redis, job!)) events.push(event);
+        expect(events.at(-1)).toMatchObject(
+          failure === undefined
+            ? { type: 'backup.committed', data: { result: { snapshot } } }
+            : { type: 'backup.failed', data: { snapshot, error: { code: failure } } },
+        );
+        expect(events.some(({ type }) => type === 'backup.mismatch')).toBe(problem === 'etcd.corrupt');
+        const headers = { authorization: `Bearer ${system.apiKey}` };
+        const gate = await fetch(`${system.apiUrl}/v1/jobs/${job!}?wait=60`, { headers });
+        const answer = await gate.text();
+        expect([gate.status, (JSON.parse(answer) as { code?: string }).code]).toEqual(
+          failure === undefined ? [200, undefined] : [409, GATE_CODES[failure]],
+        );
+        expect(answer).toContain(snapshot);
+      });
+    },
+  );
 
   it("has the majority's data if the member that was read first is corrupt", async () => {
     expect((await runCommand(['get', 'latest', KEY, ...asOwner('outvoted')])).stdout).toContain(VALUE);

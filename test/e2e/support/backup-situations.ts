@@ -52,7 +52,12 @@ export const SITUATIONS: readonly Situation[] = [
     failure: 'backup.after-data-loss',
     problem: 'etcd.data-lost',
   },
-  { title: 'a wiped etcd after a confirmation', cluster: 'wiped', members: 1, arrange: ({ confirm }) => confirm() },
+  {
+    title: 'a wiped etcd after a confirmation',
+    cluster: 'wiped',
+    members: 1,
+    arrange: ({ confirm }) => confirm(),
+  },
   {
     title: 'a corrupt member that is read first',
     cluster: 'outvoted',

@@ -1,7 +1,18 @@
 import { DoubtfulBackupError } from '@etcd-kloset/kloset';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { backupsQueue, connectRedis, drainWorker, type JobQueue, JobsError, keys, openQueue, openWorker, type RedisHandle, type BackupResult } from '@etcd-kloset/jobs/internal';
+import {
+  backupsQueue,
+  connectRedis,
+  drainWorker,
+  type JobQueue,
+  JobsError,
+  keys,
+  openQueue,
+  openWorker,
+  type RedisHandle,
+  type BackupResult,
+} from '@etcd-kloset/jobs/internal';
 import { createLogger, startTelemetry, type Telemetry } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis } from '@etcd-kloset/testing';
 import { sampleBackupResult } from '../spec-support/backup-worker.ts';

@@ -182,7 +182,11 @@ function logAndCountFailed(
   doubtfulResult: BackupResult | undefined,
 ): void {
   const isCancelled = failure.code === 'backup.cancelled';
-  metrics.backups.add(1, { store, outcome: isCancelled ? 'cancelled' : 'failed', proof: doubtfulResult?.proof ?? 'none' });
+  metrics.backups.add(1, {
+    store,
+    outcome: isCancelled ? 'cancelled' : 'failed',
+    proof: doubtfulResult?.proof ?? 'none',
+  });
   if (!isCancelled) metrics.backupFailures.add(1, { code: failure.code });
   const logFields = { backup: backupId, cluster, store, trigger };
   if (isCancelled) log.info('A backup was cancelled.', logFields);

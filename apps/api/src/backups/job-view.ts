@@ -41,7 +41,9 @@ export async function describeJob(
     retryOf,
     requestedAt,
   } = job.data;
-  const parsedResult = backupResultSchema.safeParse(state === 'failed' ? job.data.doubtfulResult : job.returnvalue);
+  const parsedResult = backupResultSchema.safeParse(
+    state === 'failed' ? job.data.doubtfulResult : job.returnvalue,
+  );
   const isQueuedBehindBackup = state === 'delayed' && waitsForEarlierBackup(job);
   return {
     id: backupId,

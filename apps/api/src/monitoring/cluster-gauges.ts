@@ -1,4 +1,12 @@
-import { type ClusterEvidence, getRpoState, hasNoRestoreBlockingProblem, listProblemMetricSamples, type ProblemList, assessHealth, showsCorruptMember } from '@etcd-kloset/health';
+import {
+  type ClusterEvidence,
+  getRpoState,
+  hasNoRestoreBlockingProblem,
+  listProblemMetricSamples,
+  type ProblemList,
+  assessHealth,
+  showsCorruptMember,
+} from '@etcd-kloset/health';
 import { type Metrics, type RegisteredCluster } from '@etcd-kloset/platform';
 import { mapWithYields } from '@etcd-kloset/timing';
 import { type Assessment } from '../problems/problems.service.ts';

@@ -34,7 +34,10 @@ export async function answerStoreRequest(
     // The requester judges the snapshot.
     return waitForStoredSnapshot(redis, requestId, { signal }).catch((error: unknown) => {
       if (!signal.aborted) throw error;
-      throw failureToError({ code: 'job.interrupted', message: 'The API stopped before the backup had ended.' });
+      throw failureToError({
+        code: 'job.interrupted',
+        message: 'The API stopped before the backup had ended.',
+      });
     });
   });
 }

@@ -1,5 +1,13 @@
 import { mock } from 'node:test';
-import { clusterByName, DEFAULT_POLICY, encryptRecord, newTimestampedId, recordPolicy, snapshotRecordName, DoubtfulBackupError } from '@etcd-kloset/kloset';
+import {
+  clusterByName,
+  DEFAULT_POLICY,
+  encryptRecord,
+  newTimestampedId,
+  recordPolicy,
+  snapshotRecordName,
+  DoubtfulBackupError,
+} from '@etcd-kloset/kloset';
 import { createMemoryStorage, newStore, type NewStore, sampleSummary } from '@etcd-kloset/kloset/testing';
 import { JobsError, keys, readRequestState, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type RegisteredCluster } from '@etcd-kloset/platform';

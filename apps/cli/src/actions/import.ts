@@ -1,6 +1,14 @@
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
-import { describeNameTimeZone, type FileOutcome, type ImportedFile, importFolder, importSnapshot, type SnapshotTime, type ImportFlaws } from '@etcd-kloset/backup';
+import {
+  describeNameTimeZone,
+  type FileOutcome,
+  type ImportedFile,
+  importFolder,
+  importSnapshot,
+  type SnapshotTime,
+  type ImportFlaws,
+} from '@etcd-kloset/backup';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { parseTimeZone } from '../options/value-parsers.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
@@ -53,7 +61,12 @@ export const importFile: Action<typeof importOptions> = async (invocation) => {
     }),
   );
   // Only folder imports skip known snapshots, so a single file always yields a result.
-  const { summary, madeAt: snapshotTimeInfo, packing: compressionFormat, flaws } = importResult as ImportedFile;
+  const {
+    summary,
+    madeAt: snapshotTimeInfo,
+    packing: compressionFormat,
+    flaws,
+  } = importResult as ImportedFile;
   if (snapshotTimeInfo.from !== 'option')
     report.note(`the time of ${filePathOrStdinLabel} is ${summary.time}, ${snapshotTimeInfo.how}`);
   warnIfUtcWasAssumed([snapshotTimeInfo], invocation);
@@ -178,7 +191,8 @@ async function importFromFolder(folder: string, invocation: ImportInvocation): P
         : []),
     ].join('\n'),
   );
-  if (fileCountsByOutcome.failed > 0 || fileCountsByOutcome.imported + fileCountsByOutcome.present === 0) return 1;
+  if (fileCountsByOutcome.failed > 0 || fileCountsByOutcome.imported + fileCountsByOutcome.present === 0)
+    return 1;
   const exitCodes = outcomes.map((outcome) => ('error' in outcome ? 5 : getExitCodeOfFile(outcome)));
   return ([3, 5] as const).find((code) => exitCodes.includes(code)) ?? 0;
 }

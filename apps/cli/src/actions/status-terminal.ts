@@ -16,7 +16,8 @@ export function formatClustersForTerminal(clusters: readonly ClusterState[], now
     CLUSTER: ({ cluster }) => cluster,
     HEALTH: ({ health }) => health.status,
     'NEWEST VERIFIED': ({ restorable }) =>
-      restorable && `${formatTime(restorable.time)}${restorable.proof === 'proven' ? '' : restorable.source === 'file' ? ' (import)' : ' (proof: none)'}`,
+      restorable &&
+      `${formatTime(restorable.time)}${restorable.proof === 'proven' ? '' : restorable.source === 'file' ? ' (import)' : ' (proof: none)'}`,
     AGE: ({ restorable }) => restorable && formatAge(new Date(restorable.time)),
     'LAST DRILL': ({ lastDrill }) =>
       lastDrill && `${lastDrill.passed ? 'passed' : 'failed'} ${lastDrill.time.slice(0, 10)}`,

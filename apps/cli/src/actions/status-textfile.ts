@@ -54,7 +54,8 @@ const METRICS: readonly Metric[] = [
   {
     name: 'kloset_snapshot_mismatch',
     help: '1 when the newest snapshot of the cluster differs from the hash of a member, 0 otherwise.',
-    readClusterValue: ({ newest }) => newest && (newest.proof === 'mismatch' || listOutvotedMembers(newest).length > 0),
+    readClusterValue: ({ newest }) =>
+      newest && (newest.proof === 'mismatch' || listOutvotedMembers(newest).length > 0),
   },
   {
     name: 'kloset_drill_timestamp_seconds',

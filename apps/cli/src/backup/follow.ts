@@ -1,4 +1,10 @@
-import { clusterByName, EXTRA_BASE_FULL_EVERY_MS, EXTRA_BASE_LABELS, type SnapshotSummary, judgeBackup } from '@etcd-kloset/kloset';
+import {
+  clusterByName,
+  EXTRA_BASE_FULL_EVERY_MS,
+  EXTRA_BASE_LABELS,
+  type SnapshotSummary,
+  judgeBackup,
+} from '@etcd-kloset/kloset';
 import { followCluster } from '@etcd-kloset/change-log';
 import { type Invocation } from '../commands/command.ts';
 import { type followOptions } from '../commands/follow.ts';

@@ -218,7 +218,8 @@ describe('a failed RestoreRun', () => {
 
   it('writes no key of a tenant if its safety backup has stored no snapshot', async () => {
     const cluster = await approveRun('Kamaji');
-    cluster.api.jobFault = (id) => (id === 'safety-backup' ? { state: 'cancelled', result: undefined } : undefined);
+    cluster.api.jobFault = (id) =>
+      id === 'safety-backup' ? { state: 'cancelled', result: undefined } : undefined;
     await cluster.drive();
     expectOutcome(cluster, 'RolledBack', 'restore-run.no-backup');
     expect(cluster.api.tickets).toHaveLength(1);

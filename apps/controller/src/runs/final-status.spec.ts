@@ -13,7 +13,11 @@ describe('a BackupRun whose job has ended', () => {
     ['committed', 'Complete'],
     ['failed', 'Failed'],
   ])('records the stored snapshot of a %s job, and is %s', (state, phase) => {
-    expect(finish({ state, result: RESULT })).toMatchObject({ ...RESULT, phase, finishedAt: NOW.toISOString() });
+    expect(finish({ state, result: RESULT })).toMatchObject({
+      ...RESULT,
+      phase,
+      finishedAt: NOW.toISOString(),
+    });
   });
 
   it.each([

@@ -122,7 +122,8 @@ async function testBackup({ hosts }: Plan, cluster: Cluster): Promise<Outcome> {
     });
   }
   // The other hosts reach etcd and the store, and take a snapshot only if they have files that no backup has yet.
-  for (const host of hosts.slice(isNewestDoubtful ? 0 : 1)) await host.operations.startUnit(serviceName('backup'));
+  for (const host of hosts.slice(isNewestDoubtful ? 0 : 1))
+    await host.operations.startUnit(serviceName('backup'));
   return {
     status: 'passed',
     detail: `snapshot ${snapshot.id} of revision ${formatCount(snapshot.revision)} is ${snapshot.proof === 'proven' ? 'verified' : 'stored'}`,

@@ -7,7 +7,16 @@ import {
   type RankedMember,
   readClientCertificateExpiry,
 } from '@etcd-kloset/etcd';
-import { type Cluster, clusterByName, type KeyRing, KlosetStoreError, type SnapshotSummary, type Store, listOutvotedMembers, PROOF_WAIVED_REASON } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  clusterByName,
+  type KeyRing,
+  KlosetStoreError,
+  type SnapshotSummary,
+  type Store,
+  listOutvotedMembers,
+  PROOF_WAIVED_REASON,
+} from '@etcd-kloset/kloset';
 import { type ChangeLogGap } from '@etcd-kloset/change-log';
 import {
   abortableCluster,
@@ -22,7 +31,12 @@ import { storeChangesAndDraftRecord } from './incremental/draft-incremental-snap
 import { readVerifiedChangesSinceParent } from './incremental/read-changes.ts';
 import { type MadeDraft, type SnapshotDraft } from './4-store/snapshot-draft.ts';
 import { PendingHashes, type ProofScope } from './3-prove/member-hashes.ts';
-import { compareHashes, buildUnverifiedVerdict, type Verdict, findOpposingMajority } from './3-prove/compare-hashes.ts';
+import {
+  compareHashes,
+  buildUnverifiedVerdict,
+  type Verdict,
+  findOpposingMajority,
+} from './3-prove/compare-hashes.ts';
 import { type ChunkSink } from './4-store/chunk-sink.ts';
 import { type RecordOptions } from './5-commit/record-inputs.ts';
 import { renewKeyFileCopies, readParent, type ReadParent } from './4-store/parent-snapshot.ts';
@@ -363,7 +377,11 @@ async function draftFromStream<Sink extends ChunkSink>(
       ...buildLiveBackupMetadata(options),
       time: spooledStream.time,
       etcd: await withCertificateExpiry(
-        { ...(await describeSourceCluster(client, source, rankedMembers)), v2Data: spooledStream.v2Data, lackedQuorum: quorumRevision === undefined || undefined },
+        {
+          ...(await describeSourceCluster(client, source, rankedMembers)),
+          v2Data: spooledStream.v2Data,
+          lackedQuorum: quorumRevision === undefined || undefined,
+        },
         options,
       ),
       revisionAtLeast: Number(quorumRevision ?? 0n),
@@ -383,7 +401,9 @@ async function draftFromStream<Sink extends ChunkSink>(
     },
     buildOpaqueVerdict: (reason, hashes) =>
       buildUnverifiedVerdict(
-        proofScope === 'none' ? PROOF_WAIVED_REASON : `the database was stored as an opaque snapshot: ${reason}`,
+        proofScope === 'none'
+          ? PROOF_WAIVED_REASON
+          : `the database was stored as an opaque snapshot: ${reason}`,
         hashes,
       ),
   }).catch(async (error: unknown) => {

@@ -17,7 +17,13 @@ export {
 } from './attachments/collected-host-files.ts';
 export { backupCluster } from './backup.ts';
 export { type BackupOptions, createBackupThreads, draftSnapshot, type MakeSink } from './draft-snapshot.ts';
-export { type ImportedFile, type ImportFlaws, importFile, type ImportOptions, importSnapshot } from './import/import-file.ts';
+export {
+  type ImportedFile,
+  type ImportFlaws,
+  importFile,
+  type ImportOptions,
+  importSnapshot,
+} from './import/import-file.ts';
 export { describeNameTimeZone, type SnapshotTime } from './import/snapshot-time.ts';
 export { type FileOutcome, importFolder } from './import/import-folder.ts';
 export { storeChunksAndDraftRecord } from './stream-to-draft.ts';

@@ -171,7 +171,7 @@ describe('the state of a cluster', () => {
       unreadable: [],
       verifiedUpTo: 1,
       health: {
-        status: 'critical',
+        status: 'unhealthy',
         problems: [expect.objectContaining({ code: 'backup.unverified' })],
         warnings: [],
       },

@@ -1961,11 +1961,11 @@ export interface components {
         server: string;
       };
       /**
-       * @description Which members verify each snapshot by their hash: all voters, the member that was read, or none.
+       * @description Which members verify each snapshot by their hash: all voters, the member that was read, or none, which accepts unverified snapshots.
        * @enum {string}
        */
       proof: 'all' | 'source' | 'none';
-      /** @description Counts a backup as failed if it is stored but not verified. */
+      /** @description An unverified backup fails with either value. Only `proof: none` accepts it. */
       requireProof: boolean;
       /** @description The backup schedule. */
       schedule?: {
@@ -2188,14 +2188,14 @@ export interface components {
         server: string;
       };
       /**
-       * @description Which members verify each snapshot by their hash: all voters, the member that was read, or none.
+       * @description Which members verify each snapshot by their hash: all voters, the member that was read, or none, which accepts unverified snapshots.
        * @default all
        * @enum {string}
        */
       proof?: 'all' | 'source' | 'none';
       /**
-       * @description Counts a backup as failed if it is stored but not verified.
-       * @default false
+       * @description An unverified backup fails with either value. Only `proof: none` accepts it.
+       * @default true
        */
       requireProof?: boolean;
       /** @description The backup schedule. */
@@ -2284,6 +2284,8 @@ export interface components {
           | 'etcd.unavailable'
           | 'backup.blocked'
           | 'backup.failed'
+          | 'backup.unverified'
+          | 'etcd.corrupt'
           | 'store.damaged'
           | 'backup.missing'
           | 'backup.predates-cluster'
@@ -2292,7 +2294,6 @@ export interface components {
           | 'backup.due'
           | 'backup.incomplete'
           | 'backup.revoked-key'
-          | 'etcd.corrupt'
           | 'etcd.alarm'
           | 'change-log.unusable'
           | 'change-log.mismatch'
@@ -2303,7 +2304,6 @@ export interface components {
           | 'restore.failed'
           | 'restore.stuck'
           | 'restore.refused'
-          | 'backup.unverified'
           | 'etcd.member-down'
           | 'host.not-installed'
           | 'host.departed'
@@ -2357,6 +2357,8 @@ export interface components {
           | 'etcd.unavailable'
           | 'backup.blocked'
           | 'backup.failed'
+          | 'backup.unverified'
+          | 'etcd.corrupt'
           | 'store.damaged'
           | 'backup.missing'
           | 'backup.predates-cluster'
@@ -2365,7 +2367,6 @@ export interface components {
           | 'backup.due'
           | 'backup.incomplete'
           | 'backup.revoked-key'
-          | 'etcd.corrupt'
           | 'etcd.alarm'
           | 'change-log.unusable'
           | 'change-log.mismatch'
@@ -2376,7 +2377,6 @@ export interface components {
           | 'restore.failed'
           | 'restore.stuck'
           | 'restore.refused'
-          | 'backup.unverified'
           | 'etcd.member-down'
           | 'host.not-installed'
           | 'host.departed'
@@ -2607,14 +2607,14 @@ export interface components {
         server: string;
       };
       /**
-       * @description Which members verify each snapshot by their hash: all voters, the member that was read, or none.
+       * @description Which members verify each snapshot by their hash: all voters, the member that was read, or none, which accepts unverified snapshots.
        * @default all
        * @enum {string}
        */
       proof?: 'all' | 'source' | 'none';
       /**
-       * @description Counts a backup as failed if it is stored but not verified.
-       * @default false
+       * @description An unverified backup fails with either value. Only `proof: none` accepts it.
+       * @default true
        */
       requireProof?: boolean;
       /** @description The backup schedule. */
@@ -2911,6 +2911,8 @@ export interface components {
             total: number;
           };
           cluster: string;
+          /** @description The members whose data differs from that of the majority, which has verified the snapshot. */
+          corruptMembers?: string[];
           durationMs: number;
           /** @enum {string} */
           proof: 'proven' | 'mismatch' | 'unproven';
@@ -2974,6 +2976,8 @@ export interface components {
             total: number;
           };
           cluster: string;
+          /** @description The members whose data differs from that of the majority, which has verified the snapshot. */
+          corruptMembers?: string[];
           durationMs: number;
           /** @enum {string} */
           proof: 'proven' | 'mismatch' | 'unproven';
@@ -3030,6 +3034,8 @@ export interface components {
         };
         /** @description The names of all requesters, including those of joined requests. */
         requesters?: string[];
+        /** @description Set if the snapshot is stored, but doubtful. */
+        snapshot?: string;
         store: string;
         /** @enum {string} */
         trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
@@ -3070,6 +3076,8 @@ export interface components {
         };
         /** @description The names of all requesters, including those of joined requests. */
         requesters?: string[];
+        /** @description Set if the snapshot is stored, but doubtful. */
+        snapshot?: string;
         store: string;
         /** @enum {string} */
         trigger?: 'api' | 'queue' | 'schedule' | 'catch-up' | 'retry';
@@ -6157,6 +6165,7 @@ export interface components {
        */
       requestedAt: string;
       requestedBy?: string;
+      /** @description The stored snapshot. A `failed` job has one if its snapshot is stored, but doubtful. */
       result?: {
         /**
          * @description The snapshot lacks the earlier data of its cluster, because etcd lost that data or another etcd is backed up under the same name. Snapshots have this field until the cluster is restored, or confirmed as new.
@@ -6172,6 +6181,8 @@ export interface components {
           total: number;
         };
         cluster: string;
+        /** @description The members whose data differs from that of the majority, which has verified the snapshot. */
+        corruptMembers?: string[];
         durationMs: number;
         /** @enum {string} */
         proof: 'proven' | 'mismatch' | 'unproven';
@@ -6815,14 +6826,14 @@ export interface components {
         server: string;
       };
       /**
-       * @description Which members verify each snapshot by their hash: all voters, the member that was read, or none.
+       * @description Which members verify each snapshot by their hash: all voters, the member that was read, or none, which accepts unverified snapshots.
        * @default all
        * @enum {string}
        */
       proof?: 'all' | 'source' | 'none';
       /**
-       * @description Counts a backup as failed if it is stored but not verified.
-       * @default false
+       * @description An unverified backup fails with either value. Only `proof: none` accepts it.
+       * @default true
        */
       requireProof?: boolean;
       /** @description The backup schedule. */
@@ -7038,6 +7049,8 @@ export interface components {
         | 'etcd.unavailable'
         | 'backup.blocked'
         | 'backup.failed'
+        | 'backup.unverified'
+        | 'etcd.corrupt'
         | 'store.damaged'
         | 'backup.missing'
         | 'backup.predates-cluster'
@@ -7046,7 +7059,6 @@ export interface components {
         | 'backup.due'
         | 'backup.incomplete'
         | 'backup.revoked-key'
-        | 'etcd.corrupt'
         | 'etcd.alarm'
         | 'change-log.unusable'
         | 'change-log.mismatch'
@@ -7057,7 +7069,6 @@ export interface components {
         | 'restore.failed'
         | 'restore.stuck'
         | 'restore.refused'
-        | 'backup.unverified'
         | 'etcd.member-down'
         | 'host.not-installed'
         | 'host.departed'
@@ -9772,7 +9783,7 @@ export interface operations {
   requestBackup: {
     parameters: {
       query?: {
-        /** @description Waits up to this many seconds for the result. The status is then 200 only if the store confirms a verified snapshot that follows no data loss. */
+        /** @description Waits up to this many seconds for the result. The status is then 200 only if the store confirms that the backup has succeeded. */
         wait?: number;
       };
       header?: {
@@ -9798,7 +9809,7 @@ export interface operations {
       };
     };
     responses: {
-      /** @description With `wait`: the snapshot is stored and verified, and follows no data loss. */
+      /** @description With `wait`: the snapshot is stored, follows no data loss, and is verified unless the cluster has `proof: none`. */
       200: {
         headers: {
           /** @description The path of the new resource. */
@@ -12801,7 +12812,7 @@ export interface operations {
   readJob: {
     parameters: {
       query?: {
-        /** @description Waits up to this many seconds for the result. The status is then 200 only if the store confirms a verified snapshot that follows no data loss. */
+        /** @description Waits up to this many seconds for the result. The status is then 200 only if the store confirms that the backup has succeeded. */
         wait?: number;
       };
       header?: never;

@@ -141,7 +141,8 @@ export const requestBackup = defineRoute({
   body: { schema: backupRequestSchema, optional: true, example: { labels: { reason: 'before-upgrade' } } },
   answers: {
     200: {
-      description: 'With `wait`: the snapshot is stored, follows no data loss, and is verified unless the cluster has `proof: none`.',
+      description:
+        'With `wait`: the snapshot is stored, follows no data loss, and is verified unless the cluster has `proof: none`.',
       schema: acceptedBackupSchema,
       headers: location,
     },

@@ -1,7 +1,15 @@
 /* Takes the scheduled and the requested backups of a host. */
 import { readAttachedFiles, isNewClusterConfirmed } from '@etcd-kloset/backup';
 import { type Cluster, listHostFileParts, judgeBackup, type SnapshotSummary } from '@etcd-kloset/kloset';
-import { answerBackupRequest, type BackupRequest, readTaskSchedule, type TaskFailure, TASKS, findSnapshotOfInterval, toTaskFailure } from '@etcd-kloset/tasks';
+import {
+  answerBackupRequest,
+  type BackupRequest,
+  readTaskSchedule,
+  type TaskFailure,
+  TASKS,
+  findSnapshotOfInterval,
+  toTaskFailure,
+} from '@etcd-kloset/tasks';
 import { DAY_MS, HOUR_MS } from '@etcd-kloset/timing';
 import { catchFailure, ignoreLookupError, reportFailure } from './failures.ts';
 import { readLocalTime, writeLocalTime } from './state-files.ts';
@@ -25,7 +33,10 @@ export async function backUpIfDue(context: UnitContext): Promise<BackupFailure |
     let gap: TaskFailure | undefined;
     summary = await context.takeSnapshot({
       onGap: ({ after }) =>
-        (gap = { code: 'change-log.gap', message: `the change log differs from etcd after revision ${after}` }),
+        (gap = {
+          code: 'change-log.gap',
+          message: `the change log differs from etcd after revision ${after}`,
+        }),
     });
     return gap;
   });
@@ -40,7 +51,9 @@ export async function backUpIfDue(context: UnitContext): Promise<BackupFailure |
 
 function reportDoubt(context: UnitContext, summary: SnapshotSummary): BackupFailure | undefined {
   const error = judgeBackup(summary);
-  return error && { ...reportFailure(context, TASKS.snapshot.label, toTaskFailure(error)), snapshot: summary.id };
+  return (
+    error && { ...reportFailure(context, TASKS.snapshot.label, toTaskFailure(error)), snapshot: summary.id }
+  );
 }
 
 /**

@@ -2,7 +2,12 @@ import { EtcdError, type Member, type MemberHash } from '@etcd-kloset/etcd';
 import { hashKV, RowLog, RowRuns } from '@etcd-kloset/mvcc';
 import { buildEtcdFile, scanInSlices, ScratchFolder } from '@etcd-kloset/snapshot-io/testing';
 import { type MemberAnswer } from './member-hashes.ts';
-import { compareHashes, buildUnverifiedVerdict, type ProofBasis, findOpposingMajority } from './compare-hashes.ts';
+import {
+  compareHashes,
+  buildUnverifiedVerdict,
+  type ProofBasis,
+  findOpposingMajority,
+} from './compare-hashes.ts';
 
 const scratch = new ScratchFolder();
 afterAll(() => scratch.remove());
@@ -171,7 +176,10 @@ describe('a snapshot is a mismatch', () => {
 describe('a corrupt member', () => {
   it('does not keep the majority from verifying a snapshot', async () => {
     const verdict = await compareHashes([source(), answer('2'), answer('3', { off: 1 })], basis());
-    expect(verdict).toMatchObject({ proof: 'proven', hashKV: [{ equal: true }, { equal: true }, { equal: false }] });
+    expect(verdict).toMatchObject({
+      proof: 'proven',
+      hashKV: [{ equal: true }, { equal: true }, { equal: false }],
+    });
   });
 
   it.each([

@@ -139,7 +139,10 @@ export async function importSnapshot(
     const attachmentNames = archiveAttachments.map(({ name }) => name);
     if (skippedEntries.length > 0)
       warn(`keep ${file}, because these files in it are not stored: ${summarizeEntryNames(skippedEntries)}`);
-    const flaws = { hasSkippedEntries: skippedEntries.length > 0, isCorrupt: checksumMismatchMessage !== undefined };
+    const flaws = {
+      hasSkippedEntries: skippedEntries.length > 0,
+      isCorrupt: checksumMismatchMessage !== undefined,
+    };
     const existingSnapshotId = findAlreadyImported?.(scannedSpool.sha256, attachmentNames);
     if (existingSnapshotId !== undefined) return { present: existingSnapshotId, flaws };
     if (attachmentNames.length > 0)

@@ -30,7 +30,12 @@ export type FileOutcome =
       readonly flaws: ImportFlaws;
     }
   /** The store already has a snapshot with the same content. */
-  | { readonly file: string; readonly state: 'present'; readonly snapshot: string; readonly flaws?: ImportFlaws | undefined }
+  | {
+      readonly file: string;
+      readonly state: 'present';
+      readonly snapshot: string;
+      readonly flaws?: ImportFlaws | undefined;
+    }
   /** `passed-over`: the file is not a snapshot. `failed`: it may be one, but could not be stored. */
   | { readonly file: string; readonly state: 'passed-over' | 'failed'; readonly error: unknown };
 
@@ -175,7 +180,8 @@ async function listFiles(folder: string): Promise<FolderListing> {
     const realPath = await realpath(file).catch(() => undefined);
     // A broken link stays in the list, so that it is reported as unreadable.
     if (realPath === undefined) filesByRealPath.set(file, file);
-    else if (!filesByRealPath.has(realPath) && (await stat(realPath)).isFile()) filesByRealPath.set(realPath, file);
+    else if (!filesByRealPath.has(realPath) && (await stat(realPath)).isFile())
+      filesByRealPath.set(realPath, file);
   }
   return { files: [...filesByRealPath.values()].sort(), unreadableFolders };
 }

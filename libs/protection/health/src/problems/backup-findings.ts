@@ -2,7 +2,13 @@
 import { formatBytes, formatTime } from '@etcd-kloset/errors';
 import { type DatabaseUsage, isNearQuota, SKEW_MS, buildNewClusterIncidentId } from '@etcd-kloset/kloset';
 import { formatDuration } from '@etcd-kloset/timing';
-import { type BackupEvidence, type ClusterEvidence, type SnapshotEvidence, countsTowardsRpo, showsCorruptMember } from './evidence.ts';
+import {
+  type BackupEvidence,
+  type ClusterEvidence,
+  type SnapshotEvidence,
+  countsTowardsRpo,
+  showsCorruptMember,
+} from './evidence.ts';
 import { withLastError } from './failure-reasons.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 

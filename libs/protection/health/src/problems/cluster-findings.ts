@@ -9,7 +9,14 @@ import {
 import { DAY_MS, formatDuration, HOUR_MS } from '@etcd-kloset/timing';
 import { findBackupProblems } from './backup-findings.ts';
 import { findCertificateProblems } from './certificate-findings.ts';
-import { type ClusterEvidence, type FollowerEvidence, type HealthPolicy, type MaintenanceEvidence, type MassDeletionEvidence, showsCorruptMember } from './evidence.ts';
+import {
+  type ClusterEvidence,
+  type FollowerEvidence,
+  type HealthPolicy,
+  type MaintenanceEvidence,
+  type MassDeletionEvidence,
+  showsCorruptMember,
+} from './evidence.ts';
 import { isFailureOfEtcd } from './etcd-outage.ts';
 import { findFailureReason, withLastError } from './failure-reasons.ts';
 import { findVersionProblem } from './host-file-versions.ts';

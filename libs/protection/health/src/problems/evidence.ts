@@ -1,4 +1,10 @@
-import { type DatabaseUsage, isIntactDecodedImport, type SnapshotSummary, isVerifiedOrWaived, listOutvotedMembers } from '@etcd-kloset/kloset';
+import {
+  type DatabaseUsage,
+  isIntactDecodedImport,
+  type SnapshotSummary,
+  isVerifiedOrWaived,
+  listOutvotedMembers,
+} from '@etcd-kloset/kloset';
 import { type Hold, type KeyLossSpan } from '@etcd-kloset/retention';
 import { type VersionDifference } from './host-file-versions.ts';
 import { type HostFilesProblem } from './host-files.ts';
@@ -144,7 +150,9 @@ export interface BackupEvidence {
   /** The snapshot that `latest` means. */
   readonly latest: SnapshotEvidence | undefined;
   /** The newest snapshot that counts towards the RPO and has all its objects. */
-  readonly restorable: (Pick<SnapshotEvidence, 'id' | 'time' | 'isImport'> & Partial<Pick<SnapshotEvidence, 'proof'>>) | undefined;
+  readonly restorable:
+    | (Pick<SnapshotEvidence, 'id' | 'time' | 'isImport'> & Partial<Pick<SnapshotEvidence, 'proof'>>)
+    | undefined;
   /** Ids of snapshots newer than `restorable` that would count towards the RPO, but have lost objects. */
   readonly incomplete: readonly string[];
   /** Ids of snapshots that were written with a revoked key. */
@@ -234,7 +242,9 @@ export function showsCorruptMember({ proof, outvotedMembers = [] }: SnapshotEvid
   return proof === 'mismatch' || outvotedMembers.length > 0;
 }
 
-export function countsTowardsRpo(snapshot: Pick<SnapshotEvidence, 'proof' | 'proofReason' | 'isImport'>): boolean {
+export function countsTowardsRpo(
+  snapshot: Pick<SnapshotEvidence, 'proof' | 'proofReason' | 'isImport'>,
+): boolean {
   return isVerifiedOrWaived(snapshot) || snapshot.isImport;
 }
 

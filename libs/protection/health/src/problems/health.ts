@@ -58,9 +58,9 @@ export function assessHealth(
       problems: criticalProblems,
       warnings,
     };
-  const { time, isImport } = backups!.restorable!;
+  const { time, isImport, proof } = backups!.restorable!;
   const backupAgeText = formatDuration(Math.max(0, Date.parse(list.time) - Date.parse(time)));
-  const lastBackupSentence = `The last ${isImport ? 'imported' : 'verified'} backup is ${backupAgeText} old.`;
+  const lastBackupSentence = `The last ${isImport ? 'imported ' : proof === 'unproven' ? '' : 'verified '}backup is ${backupAgeText} old.`;
   if (policy.isSuspended === true)
     return {
       status: 'suspended',

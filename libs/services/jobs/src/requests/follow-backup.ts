@@ -224,7 +224,8 @@ export async function waitForStoredSnapshot(
 ): Promise<string> {
   for await (const event of followBackup(redis, requestId, options)) {
     if (isEventOfType(event, 'backup.committed')) return event.data.result.snapshot;
-    if (isEventOfType(event, 'backup.failed') && event.data.snapshot !== undefined) return event.data.snapshot;
+    if (isEventOfType(event, 'backup.failed') && event.data.snapshot !== undefined)
+      return event.data.snapshot;
     if (isEventOfType(event, 'backup.failed') || isEventOfType(event, 'request.refused'))
       throw failureToError(event.data.error);
   }
