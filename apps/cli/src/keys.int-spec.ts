@@ -205,22 +205,22 @@ describe('the keys of a store', () => {
 
   it('for writing and maintenance are private files, and never overwritten', async () => {
     const owner = [...store(), '--key-file', at('bob.key')];
-    for (const role of ['writer', 'keeper']) {
+    for (const role of ['writer', 'maintenance']) {
       await program.runAndParseJson(['keys', role, ...owner, '--output', at(role)]);
       expect(statSync(at(role)).mode & 0o777).toBe(0o600);
       const text = readFileSync(at(role), 'utf8');
       expect(await program.run(['keys', role, ...owner, '--output', at(role)])).toMatchObject({ code: 1 });
       expect(readFileSync(at(role), 'utf8')).toBe(text);
       await expect(
-        program.runAndParseJson(['snapshots', ...store(), `--${role}-key-file`, at(role)]),
+        program.runAndParseJson(['snapshots', ...store(), '--key-file', at(role)]),
       ).resolves.toEqual([]);
     }
   });
 
-  it.each(['maintenance', 'keeper'])('for maintenance are created by `keys %s`', async (command) => {
-    const file = at(`from-${command}.key`);
+  it('for maintenance are created by `keys maintenance`', async () => {
+    const file = at('for-prune.key');
     const owner = [...store(), '--key-file', at('bob.key')];
-    expect(await program.runAndParseJson(['keys', command, ...owner, '--output', file])).toMatchObject({
+    expect(await program.runAndParseJson(['keys', 'maintenance', ...owner, '--output', file])).toMatchObject({
       role: 'keeper',
     });
     expect(await program.run(['prune', ...store(), '--key-file', file])).toMatchObject({ code: 0 });
@@ -245,7 +245,7 @@ describe('the keys of a store', () => {
     beforeAll(async () => {
       const people = ['ann', 'ben', 'cat'].flatMap((name) => ['--generate-identity', at(`${name}.key`)]);
       await program.runAndParseJson(['init', at('rotated'), ...people, '--passphrase-file', at('safe')]);
-      for (const role of ['writer', 'keeper'])
+      for (const role of ['writer', 'maintenance'])
         await program.runAndParseJson([
           'keys',
           role,
@@ -271,7 +271,7 @@ describe('the keys of a store', () => {
       expect(listed).toMatch(/writer-1 +writer key, epoch 1, created 20.* REPLACED/);
       expect(listed).toMatch(/writer-2 +writer key, epoch 2, created 20.* newest/);
       const pruning = ['prune', ...rotated(), '--key-file'];
-      const late = await program.run([...pruning, file('keeper-1')]);
+      const late = await program.run([...pruning, file('maintenance-1')]);
       expect(late).toMatchObject({
         code: 0,
         stderr: expect.stringContaining('maintenance key is valid until') as string,
@@ -286,7 +286,7 @@ describe('the keys of a store', () => {
     it('an expired maintenance key deletes nothing, and the error says why', async () => {
       expect(await rotate(...keyFor('ann'))).toMatchObject({ code: 0 });
       for (const words of [['forget', '--keep-last', '1'], ['prune']]) {
-        const refused = await program.run([...words, ...rotated(), '--key-file', file('keeper-1')]);
+        const refused = await program.run([...words, ...rotated(), '--key-file', file('maintenance-1')]);
         expect([refused.code, refused.stderr]).toEqual([
           1,
           expect.stringMatching(

@@ -136,7 +136,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
     });
   });
 
-  it('leaves --delete-extra and --target-cluster out of the undo command, and keeps the other options', async () => {
+  it('leaves --target-cluster out of the undo command, and keeps the other options', async () => {
     const options = ['--delete-extra', '--target-cluster', 'prod', '--retry-timeout', '9s'];
     const { undo } = await program.runAndParseJson<Written>([
       'write-back',
@@ -147,7 +147,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
       ...to,
     ]);
     expect(undo).toContain(' --retry-timeout 9s ');
-    expect(undo).not.toMatch(/--delete-extra|--target-cluster/);
+    expect(undo).not.toContain('--target-cluster');
     await program.runAndParseJson([...undo!.split(' ').slice(1), '--yes']);
     expect(await values()).toEqual(NOW);
   });

@@ -38,7 +38,7 @@ export async function markForgotten({ name, store, folder }: BackedUpCluster, id
   const keyFile = path.join(folder, 'maintenance.key');
   await runJson([
     'keys',
-    'keeper',
+    'maintenance',
     '--store',
     store.folder,
     '--key-file',
