@@ -65,6 +65,14 @@ groups:
           description: *details
           runbook: docs/runbook.md#klosetv2keys
 
+      - alert: KlosetEncryptionKeyMissing
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="encryption-key.missing"})
+        labels: *severity
+        annotations:
+          summary: 'No backup has the key with which {{ $labels.cluster }} encrypts its Secrets'
+          description: *details
+          runbook: docs/runbook.md#klosetencryptionkeymissing
+
       - alert: KlosetBackupOverdue
         expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code=~"backup.too-old|backup.in-the-future"})
         labels: *severity

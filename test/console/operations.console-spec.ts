@@ -67,7 +67,7 @@ await describeConsole('daily operations in the console', (fixture) => {
       proxy.setLinkSpeed({ bytesPerSecond: undefined });
       await running.waitFor({ state: 'detached' });
       await backedUp.nth(before).waitFor();
-      await page.getByText('Unscheduled', { exact: true }).waitFor();
+      await page.getByText('Healthy', { exact: true }).waitFor();
 
       const passed = page.getByRole('row').filter({ hasText: 'Drill passed' });
       await Promise.all([page.waitForEvent('requestfailed'), setVisibility(page, 'hidden')]);

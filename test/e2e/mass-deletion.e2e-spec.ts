@@ -90,6 +90,19 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', (tools) =
     expect(await listDeletions()).toEqual([]);
   });
 
+  it('stays open while the keys exist again with other values, until a write-back overwrites them', async () => {
+    const routes = keysIn('/apisix/routes/', 40);
+    await put([...routes, ...keysIn('/app/', 80)]);
+    await follow();
+    await etcd.etcdctl(['del', '--prefix', '/apisix/']);
+    await client.txn(routes.map((key, index) => ({ key, value: index < 5 ? key : '' })));
+    const { remedy } = (await listDeletions())[0]!;
+    await runPrinted(remedy, 0, '--yes');
+    expect(await listDeletions()).toHaveLength(1);
+    expect(await runPrinted(remedy, 0, '--overwrite', '--yes')).toMatchObject({ code: 0 });
+    expect(await listDeletions()).toEqual([]);
+  });
+
   it('closes the problem without a follower, but only once one write-back has restored every key', async () => {
     await put([...keysIn('/apisix/routes/', 40), ...keysIn('/app/', 80)]);
     await follow();

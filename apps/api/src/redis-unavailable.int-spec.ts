@@ -46,7 +46,7 @@ await describeWith(requireRedis(), 'while Redis is unavailable', (program) => {
     }
     // Data from the stores and from memory is still served.
     expect((await call(api, 'listClusters', 200, { key: 'red-viewer' })).body.items).toHaveLength(1);
-    expect((await call(api, 'readCluster', 200, { params })).body.status.objective).toBe('none');
+    expect((await call(api, 'readCluster', 200, { params })).body.status.objective).toBe('unknown');
     expect((await call(api, 'listSnapshots', 200, { key: 'red-viewer' })).body.items).toEqual([]);
     expect((await call(api, 'listStores', 200)).body.items).toHaveLength(1);
     expect((await call(api, 'listSchedules', 200)).body.items).toEqual([]);

@@ -229,16 +229,18 @@ export function describeMassDeletions(
   defaults: MassDeletionPolicy,
   access: CommandAccess,
 ): (DerivedEvent & { type: 'cluster.mass-deletion' })[] {
-  return (stored.operations?.massDeletions ?? []).map(({ since, until = since, ...deletion }) => {
-    const times = { since: new Date(since), until: new Date(until) };
-    const report = toMassDeletionReport(
-      place.cluster,
-      { ...deletion, ...times } as Parameters<typeof toMassDeletionReport>[1],
-      stored.policy?.massDeletion ?? defaults,
-    );
-    const command = formatRollbackCommand(access, place.cluster, deletion.revisionBefore);
-    return { type: 'cluster.mass-deletion', data: { ...report, ...place, command } };
-  });
+  return (stored.operations?.massDeletions ?? []).map(
+    ({ since, until = since, timeline: _, ...deletion }) => {
+      const times = { since: new Date(since), until: new Date(until) };
+      const report = toMassDeletionReport(
+        place.cluster,
+        { ...deletion, ...times } as Parameters<typeof toMassDeletionReport>[1],
+        stored.policy?.massDeletion ?? defaults,
+      );
+      const command = formatRollbackCommand(access, place.cluster, deletion.revisionBefore);
+      return { type: 'cluster.mass-deletion', data: { ...report, ...place, command } };
+    },
+  );
 }
 
 /** The event of a snapshot that no worker has reported. */

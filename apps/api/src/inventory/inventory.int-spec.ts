@@ -40,7 +40,7 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
     await setUp('daily', 26 * HOUR_MS);
     await putRecords(store, 'file', [{ time: new Date() }]);
     const time = new Date(Date.now() - 1000 * HOUR_MS);
-    const [snapshot] = await putRecords(store, 'abandoned', [{ time, proof: 'unproven' }]);
+    const [snapshot] = await putRecords(store, 'abandoned', [{ time }]);
     await store.asOwner('abandoned', (cluster) =>
       putReport(cluster, { type: 'drill', snapshot, passed: false }, time),
     );
@@ -54,9 +54,12 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
     store.remove();
   });
 
-  it('raise no problem if they were abandoned long ago', async () => {
+  it('are unhealthy if their backups ended long ago, until they are retired', async () => {
+    await expectListed('abandoned backup.too-old, daily healthy, file healthy');
+    await call(api, 'deleteCluster', 204, { params: { cluster: 'abandoned' } });
     await expectListed('abandoned retired', 'true');
-    expect((await call(api, 'listOpenProblems', 200)).body.items).toEqual([]);
+    const listProblems = async () => (await call(api, 'listOpenProblems', 200)).body.items;
+    expect(await until(listProblems, (problems) => problems.length === 0)).toEqual([]);
   });
 
   it('are found without a definition, and judged by their own policies', async () => {
@@ -147,7 +150,7 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
       await store.asOwner(name, (opened) =>
         new SyntheticCluster(opened, name).backUp(Date.now(), { revision: 101 }),
       );
-    await expectListed('daily healthy, file unscheduled, hourly healthy');
+    await expectListed('daily healthy, file healthy, hourly healthy');
   });
 
   it("are judged by the owner's RPO if the configured one is looser", async () => {
@@ -159,7 +162,7 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
       params,
       body: { endpoints: ['127.0.0.1:1'], objectiveSeconds: 26 * 3600 },
     });
-    await expectListed('daily backup.too-old, file unscheduled, hourly healthy');
+    await expectListed('daily backup.too-old, file healthy, hourly healthy');
     expect((await call(api, 'readCluster', 200, { params })).body.status.rpoSeconds).toBe(3600);
   });
 

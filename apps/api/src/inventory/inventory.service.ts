@@ -1,4 +1,4 @@
-import { isAbandoned, type Problem } from '@etcd-kloset/health';
+import { type Problem } from '@etcd-kloset/health';
 import {
   BOOT,
   type Boot,
@@ -94,16 +94,12 @@ export class InventoryService {
     });
   }
 
-  /** Whether an administrator has retired the cluster, or it was abandoned long ago. Its next backup ends both. */
+  /** Whether an administrator has retired the cluster. Its next backup ends that. */
   isRetired(cluster: RegisteredCluster): boolean {
     if (cluster.origin !== 'discovered') return false;
     const { reading } = this.readings.get(cluster);
     if (reading === undefined) return this.boot.registry.getRemovedClusterLabels(cluster.name) !== undefined;
-    const { stored } = reading;
-    return (
-      stored.retiredAt !== undefined ||
-      (isAbandoned(stored, new Date()) && this.findDropTime(cluster) === undefined)
-    );
+    return reading.stored.retiredAt !== undefined;
   }
 
   /** When the cluster disappeared from the configuration file, unless it has been backed up or registered since. */

@@ -96,6 +96,7 @@ export class ClusterEvidenceService {
     const evidence = toClusterEvidence(name, store, stored, {
       now: checkedAt,
       overrides: this.#toRpoOverride(cluster),
+      isSuspended: backsItselfUp(cluster) ? undefined : cluster.suspended === true,
       registeredAt: this.#hasLostBackups(cluster, now)
         ? undefined
         : (stored.firstBackupAt ?? now.toISOString()),
@@ -159,11 +160,12 @@ export class ClusterEvidenceService {
   ): ClusterEvidence {
     const { name, store } = cluster;
     const followSeconds = getActiveFollowSeconds(cluster);
-    // An RPO in the owner's policy overrules a suspension.
-    const isSuspended = cluster.suspended === true && evidence.policy.rpoMs === undefined;
     const { newest, restorable, policy, ownerPolicy } = this.readings.get(cluster).reading?.stored ?? {};
     const record = this.#lastKnownRegistrations.get(name);
-    const isOwnPolicy = policy?.managedBy === 'services';
+    // The definition has ended continuous backup, even if the stored policy does not say so yet.
+    const isFollowerDismissed =
+      policy?.managedBy === 'services' &&
+      (policy.followIntervalMs !== undefined || evidence.follower?.expectedBy !== 'change-log');
     const rpoSeconds = evidence.policy.rpoMs && evidence.policy.rpoMs / 1000;
     const takenAtMs = restorable && Date.parse(restorable.time);
     const indexedCluster = findIndexedCluster(this.storeIndex.get(store)!.clustersByFolder, name);
@@ -205,7 +207,6 @@ export class ClusterEvidenceService {
           .sort()
           .at(-1),
         isPaused: cluster.schedule?.paused,
-        isSuspended,
         // The stored policy misses a suspension that ends before the maintenance worker has recorded it.
         resumedAt: [
           evidence.policy.resumedAt,
@@ -221,7 +222,7 @@ export class ClusterEvidenceService {
         (evidence.lastFailure !== undefined || !awaitsRepetition(failure, cluster, newest?.time)) && {
           lastFailure: { ...failure.error, at: failure.at },
         }),
-      ...((isSuspended || (isOwnPolicy && evidence.follower?.isOptional !== true)) && {
+      ...((evidence.policy.isSuspended === true || isFollowerDismissed) && {
         follower: undefined,
       }),
       ...(followSeconds !== undefined && {
@@ -229,6 +230,7 @@ export class ClusterEvidenceService {
           storedUntil: lastRuns.followed.get(name)?.until,
           maxLagMs: computeLagThresholdSeconds(followSeconds) * 1000,
           enabledAt: record?.continuousSince,
+          expectedBy: 'definition',
           lastError: interruption && { ...interruption.error, at: interruption.at },
         },
       }),

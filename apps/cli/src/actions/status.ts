@@ -161,7 +161,8 @@ function formatActionHint({
   const hints: Partial<Record<ProblemAction, string>> = {
     'confirm-new-cluster': `Only if it is a new cluster, run \`${confirm}\`.`,
     acknowledge: `If it was intended, run \`${confirm}\`.`,
-    'renew-key': 'Run `etcd-kloset setup --ssh HOSTS` for each, with the owner key or a new writer key.',
+    'renew-key':
+      'Create the keys with `etcd-kloset keys writer`. For the hosts of `setup`, run `etcd-kloset setup --ssh HOSTS` instead, with the owner key or a new writer key.',
     'accept-retention': `If it was intended, run \`${confirm}\`.`,
     drill: 'The command is `etcd-kloset drill`.',
   };

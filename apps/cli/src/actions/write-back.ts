@@ -162,6 +162,16 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         kubernetesObjectWrites,
         endpoints: options.endpoints,
       };
+      const closeDeletions = async (outcomes?: ReadonlyMap<KeyPair, string>): Promise<void> => {
+        if (options.dryRun === true || (options.targetCluster ?? summary.cluster) !== summary.cluster) return;
+        const { revision } = snapshotView;
+        const selectedPairs = backupAndLiveEntryPairs;
+        await closeRestoredDeletions(
+          snapshot,
+          { revision, selectedPairs, plan: remainingWritePlan, outcomes },
+          report,
+        );
+      };
       const previewText = formatPreview(writeBackContext);
       refuseKubernetesObjects(writeBackContext, invocation);
       if (options.bypassApiServer === true)
@@ -172,6 +182,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         remainingWritePlan.changed.length === 0 &&
         !hasSelectorOfOnlySkippedKeys(keySelectors, backupAndLiveEntryPairs, remainingWritePlan);
       if (options.dryRun === true || remainingWritePlan.writes.length === 0) {
+        await closeDeletions();
         report.answer(buildJsonResult(writeBackContext), () => previewText);
         return options.dryRun === true || isPlanComplete ? 0 : PARTIAL_SUCCESS;
       }
@@ -207,11 +218,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         report,
       );
       const outcomesByKeyPair = await applyWrites(writeRequest, invocation);
-      const createdKeys = remainingWritePlan.writes
-        .filter((pair) => pair.liveEntry === undefined && outcomesByKeyPair.get(pair) === 'written')
-        .map(({ latin1Key }) => Buffer.from(latin1Key, 'latin1').toString());
-      if (preWriteBackupSummary.cluster === summary.cluster)
-        await closeRestoredDeletions(snapshot, { revision: snapshotView.revision, createdKeys }, report);
+      await closeDeletions(outcomesByKeyPair);
       report.answer(
         buildJsonResult(writeBackContext, {
           outcomes: outcomesByKeyPair,

@@ -41,9 +41,8 @@ export const status = defineCommand({
   name: 'status',
   about: 'list the open problems, and fail if a cluster is unhealthy',
   details: `The exit code is 1 if a critical problem is open, such as a backup that is too old or missing, a
-follower that has died, damage, a failed drill, an etcd alarm or a loss of data. Other problems are printed as
-warnings. Without an RPO from its policy or --max-age, a cluster is "unscheduled" rather than "healthy".
-Use \`check\` to find corrupt objects.
+follower that has stopped, damage, a failed drill, an etcd alarm or a loss of data. Other problems are printed as
+warnings. Use \`check\` to find corrupt objects.
 
 --require-drill counts only drill reports that were signed with the owner key or a maintenance key.
 --max-lag also fails for a cluster without continuous backup.`,

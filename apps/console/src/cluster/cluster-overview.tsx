@@ -57,7 +57,7 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
   return (
     <Stack gap="lg">
       <Stack gap="xs" className="hidden-if-empty">
-        {['unscheduled', 'suspended'].includes(health.status) && <Text size="sm">{health.summary}</Text>}
+        {health.status === 'suspended' && <Text size="sm">{health.summary}</Text>}
         <ClusterProblems
           cluster={cluster}
           problems={listClusterProblems(cluster, problemsQueryResult.data ?? [])}

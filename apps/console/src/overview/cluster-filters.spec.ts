@@ -19,7 +19,7 @@ describe('the cluster list', () => {
   const clusters = [
     cluster('prod-10'),
     cluster('prod-9'),
-    cluster('manual', { status: 'unscheduled' }, {}),
+    cluster('manual', { status: 'suspended' }, {}),
     cluster('slow', { warnings: [{}] }),
     cluster('wiped', { status: 'unknown' }, { newestProven: { time: '2026-12-21T11:30:00Z' } }),
     cluster('zombie', { status: 'unhealthy' }, { newestProven: { time: '2026-12-18T00:00:00Z' } }),

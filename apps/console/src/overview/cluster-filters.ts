@@ -9,7 +9,6 @@ export const STATES = {
   unknown: { tone: 'warning', title: 'Unknown' },
   warnings: { tone: 'warning', title: 'With warnings' },
   starting: { tone: 'busy', title: 'Starting' },
-  unscheduled: { tone: 'none', title: 'Unscheduled' },
   suspended: { tone: 'none', title: 'Suspended' },
   healthy: { tone: 'good', title: 'Healthy' },
   retired: { tone: 'none', title: 'Retired' },

@@ -128,7 +128,7 @@ describe.each([
           [1, 'delete', six],
         ],
       ),
-    ).toMatchObject([{ deleted: 6, isRestored: undefined }]);
+    ).toMatchObject([{ deleted: 6 }]);
     expect(
       judge(six, [
         [1, 'put', ROUTES],
@@ -210,17 +210,16 @@ describe.each([
     ]);
   });
 
-  it('are restored only by all the deleted keys, and can then happen again', () => {
-    const after = (...steps: Step[]) =>
-      judge([...OTHERS, ...ROUTES], [[1, 'delete', ROUTES], ...steps]).map(
-        ({ isRestored = false }) => isRestored,
-      );
-    expect(after([9, 'put', ROUTES.slice(1)])).toEqual([false]);
-    expect(after([9, 'put', keysIn('/apisix/routes/new-', 80)])).toEqual([false]);
-    expect(after([1, 'put', ROUTES])).toEqual([true]);
-    expect(after([1, 'put', ROUTES], [1, 'delete', ROUTES])).toEqual([false]);
-    expect(after([9, 'put', ROUTES], [20, 'delete', ROUTES.slice(0, 2)])).toEqual([true]);
-    expect(after([9, 'put', ROUTES], [20, 'delete', ROUTES])).toEqual([true, false]);
+  it('stay open when keys of the same names exist again, and can then happen again', () => {
+    const deletions = judge(
+      [...OTHERS, ...ROUTES],
+      [
+        [1, 'delete', ROUTES],
+        [9, 'put', ROUTES],
+        [20, 'delete', ROUTES],
+      ],
+    );
+    expect(deletions.map(({ isRestored = false }) => isRestored)).toEqual([false, false]);
   });
 
   it('count keys that are deleted again, which an earlier acknowledgement does not cover', () => {
@@ -234,33 +233,6 @@ describe.each([
       ).toMatchObject([{ deleted: 50, deletedAgain: 50, lastRevision: isTransactional ? 1003 : 1150 }]);
   });
 
-  it('are restored without their leased keys, but not without any other', () => {
-    const [leased, lock] = ['/apisix/routes/leased', '/apisix/routes/lock'];
-    const isRestoredBy = (keys: string[]) =>
-      judge(
-        [...ROUTES, leased, lock],
-        [
-          [1, 'delete', [...ROUTES, leased]],
-          [2, 'expire', [lock]],
-          [9, 'put', keys],
-        ],
-      )[0]!.isRestored;
-    expect([ROUTES, ROUTES.slice(1)].map(isRestoredBy)).toEqual([true, undefined]);
-  });
-
-  it('of a namespace stay open when objects of the same names exist again', () => {
-    const objects = ['/registry/secrets/shop/db', '/registry/namespaces/shop'];
-    expect(
-      judge(
-        [...OTHERS, ...objects],
-        [
-          [1, 'delete', objects],
-          [9, 'put', objects],
-        ],
-      ),
-    ).toMatchObject([{ deletedNamespaces: ['shop'], isRestored: undefined }]);
-  });
-
   it('of a namespace that was created in the same minute, after an unrelated deletion, stay open', () => {
     const [unrelated, objects] = [['/registry/configmaps/blog/old'], ['/registry/namespaces/shop']];
     expect(
@@ -272,7 +244,7 @@ describe.each([
           [1, 'delete', objects],
         ],
       ),
-    ).toMatchObject([{ deletedNamespaces: ['shop'], isRestored: undefined }]);
+    ).toMatchObject([{ deletedNamespaces: ['shop'] }]);
   });
 });
 
@@ -296,17 +268,13 @@ describe.each([1, 100])(
 
     it('is restored from after a single deletion in the same folder', () => {
       expect(judge(ROUTES.slice(0, 1), ROUTES.slice(1), ROUTES)).toMatchObject([
-        { revisionBefore: 1002, deleted: 51, isRestored: undefined },
+        { revisionBefore: 1002, deleted: 51 },
       ]);
       expect(judge(['/other/key'], ROUTES, [])).toMatchObject([{ revisionBefore: 1000 }]);
     });
 
-    it('stays open while the keys that were created in between are missing', () => {
-      const [early, late] = [ROUTES.slice(0, 3), ROUTES.slice(3, 6)];
-      expect(judge(early, late, [...early, ...late])).toMatchObject([
-        { revisionBefore: 1000, isRestored: undefined },
-      ]);
-      expect(judge(early, late, [...early, ...late, ...added])).toMatchObject([{ isRestored: true }]);
+    it('is restored from before the first of two steps', () => {
+      expect(judge(ROUTES.slice(0, 3), ROUTES.slice(3, 6), [])).toMatchObject([{ revisionBefore: 1000 }]);
     });
   },
 );

@@ -28,6 +28,7 @@ export {
   requireWithinSizeLimit,
 } from './attachments/validate-attachments.ts';
 export { API_SERVER_PODS, compareVersions, findControlPlaneVersion } from './kubernetes-version.ts';
+export { includesEncryptionConfig } from './attachments/encryption-config.ts';
 export { isSafeAttachmentName } from './attachments/safe-name.ts';
 export { SnapshotOperationError, type SnapshotOperationErrorCode, corruptSpoolError } from './errors.ts';
 export { type Observer, type Progress, throttleProgress, timeStage, type TimedStage } from './progress.ts';

@@ -4,14 +4,16 @@ import {
   RECORDED_TASKS,
   type EffectivePolicy,
   type PolicyOverrides,
+  type ProtectionPolicy,
 } from '@etcd-kloset/kloset';
-import { DAY_MS } from '@etcd-kloset/timing';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
 import {
   type ClusterEvidence,
   type HealthPolicy,
   type MaintenanceEvidence,
   toSnapshotEvidence,
 } from './problems/evidence.ts';
+import { listKnownDeletions } from './open-deletions.ts';
 import { type StoredEvidence, resolveEvidencePolicy } from './stored-evidence.ts';
 import { type LimitName, mapLimits } from '@etcd-kloset/kloset/policy-settings';
 import { findExpiryTime } from '@etcd-kloset/retention';
@@ -20,10 +22,14 @@ export interface Expectations extends Pick<HealthPolicy, 'drillRemedy' | 'regist
   readonly overrides?: PolicyOverrides | undefined;
   /** When the store was read. */
   readonly now: Date;
+  /** What the cluster's definition says. Default: what the stored policy says. */
+  readonly isSuspended?: boolean | undefined;
 }
 
-/** A cluster without a policy counts as retired once it has had no backup for this long. */
-const ABANDONED_MS = 7 * DAY_MS;
+/** The default RPO allows this much for the duration of a backup, and for a change to winter time. */
+const DEFAULT_RPO_SLACK_MS = 2 * HOUR_MS;
+/** A follower that was stopped has this long to start again, which allows for a rollout or a reboot. */
+const FOLLOWER_RESTART_MS = 15 * MINUTE_MS;
 const MIN_TASK_OVERDUE_MS = 3 * DAY_MS;
 
 const NEWER_KEY_NEEDED =
@@ -38,7 +44,7 @@ export function toClusterEvidence(
   name: string,
   store: string,
   stored: StoredEvidence,
-  { overrides, now, drillRemedy, registeredAt }: Expectations,
+  { overrides, now, drillRemedy, registeredAt, isSuspended: isSuspendedByDefinition }: Expectations,
 ): ClusterEvidence {
   const { newest, restorable, dataLoss } = stored;
   const effective = resolveEvidencePolicy(stored.needsNewerKey === true ? {} : stored, overrides);
@@ -53,7 +59,9 @@ export function toClusterEvidence(
       needsNewerKey: true,
       readError: NEWER_KEY_NEEDED,
     };
-  const isSuspended = policy.suspended === true && policy.rpoMs === undefined;
+  // An RPO in the owner's policy overrules a suspension.
+  const isSuspended = (isSuspendedByDefinition ?? policy.suspended) === true && policy.rpoMs === undefined;
+  const hasDefaultRpo = policy.rpoMs === undefined && !isSuspended && stored.isReplica !== true;
   const follower = toFollowerEvidence(stored, effective, now);
   return {
     ...stored.operations,
@@ -62,6 +70,7 @@ export function toClusterEvidence(
     store,
     policy: {
       ...expected,
+      ...(hasDefaultRpo && { hasDefaultRpo, rpoMs: computeDefaultRpoMs(policy) }),
       isPaused: policy.schedule?.paused,
       isSuspended,
       resumedAt: isNamedByCaller(effective, 'rpoMs') ? undefined : stored.resumedAt,
@@ -83,23 +92,19 @@ export function toClusterEvidence(
     lastFailure: stored.lastFailure,
     readiness: stored.readiness,
     changeLog: stored.changeLog,
-    follower: isSuspended && follower?.isOptional === true ? undefined : follower,
+    massDeletions: listKnownDeletions(stored),
+    follower: isSuspended && follower?.expectedBy === 'change-log' ? undefined : follower,
   };
+}
+
+/** Two intervals tolerate one failed backup. The stored interval may be the shortest of a schedule, so a day is the minimum. */
+function computeDefaultRpoMs({ snapshotIntervalMs = 0 }: ProtectionPolicy): number {
+  return 2 * Math.max(DAY_MS, snapshotIntervalMs) + DEFAULT_RPO_SLACK_MS;
 }
 
 /** A limit that the caller names applies at once, without a grace period. */
 function isNamedByCaller({ findSource }: EffectivePolicy, limit: LimitName): boolean {
   return ['option', 'variable'].includes(findSource(limit));
-}
-
-/** Whether the backups of a cluster without a policy ended long ago. */
-export function isAbandoned(
-  { policy, newest, changeLog, firstBackupAt }: StoredEvidence,
-  now: Date,
-): boolean {
-  const lastBackupAt = newest?.time ?? firstBackupAt;
-  if (policy !== undefined || lastBackupAt === undefined) return false;
-  return +now - Math.max(Date.parse(lastBackupAt), +(changeLog?.follower?.upToDateAt ?? 0)) > ABANDONED_MS;
 }
 
 export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): MaintenanceEvidence {
@@ -148,7 +153,7 @@ export function toMaintenanceEvidence(stored: StoredEvidence, now: Date): Mainte
 }
 
 function toFollowerEvidence(
-  { changeLog, followerExpectedSince }: StoredEvidence,
+  { changeLog, followerExpectedSince, followerDismissedAt }: StoredEvidence,
   effective: EffectivePolicy,
   now: Date,
 ): ClusterEvidence['follower'] {
@@ -158,20 +163,20 @@ function toFollowerEvidence(
     storedUntil: (follower?.upToDateAt ?? changeLog?.time)?.toISOString(),
     readAt: now.toISOString(),
   };
-  // Without a limit, a follower is late once it has missed the deadline that it recorded for its next segment.
-  if (maxLagMs === undefined)
-    return (
-      follower?.nextRecordBy && {
-        ...position,
-        maxLagMs: +follower.nextRecordBy - +follower.upToDateAt,
-        isOptional: true,
-      }
-    );
+  if (maxLagMs === undefined) {
+    if (follower === undefined) return undefined;
+    if (+follower.upToDateAt < Date.parse(followerDismissedAt ?? '') + FOLLOWER_RESTART_MS) return undefined;
+    // Without a limit, a follower is late once it has missed the deadline that it recorded for its next segment.
+    const deadlineMs = follower.nextRecordBy?.getTime() ?? +follower.upToDateAt + FOLLOWER_RESTART_MS;
+    return { ...position, maxLagMs: deadlineMs - +follower.upToDateAt, expectedBy: 'change-log' };
+  }
   if (follower?.isIdle === true && follower.nextRecordBy !== undefined && now <= follower.nextRecordBy)
     return { ...position, storedUntil: position.readAt, maxLagMs };
+  if (isNamedByCaller(effective, 'maxLagMs')) return { ...position, maxLagMs };
   return {
     ...position,
     maxLagMs,
-    enabledAt: isNamedByCaller(effective, 'maxLagMs') ? undefined : followerExpectedSince,
+    enabledAt: followerExpectedSince,
+    expectedBy: effective.policy.managedBy === 'setup' ? undefined : 'policy',
   };
 }

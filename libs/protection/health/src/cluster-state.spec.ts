@@ -278,15 +278,6 @@ describe('the state of a cluster', () => {
     });
   });
 
-  it('is unscheduled without an RPO, and unhealthy when the RPO is missed', async () => {
-    await put(3);
-    expect((await state(4, { rpoMs: undefined })).health.status).toBe('unscheduled');
-    expect((await state(2)).health).toMatchObject({
-      status: 'unhealthy',
-      problems: [{ code: 'backup.too-old' }],
-    });
-  });
-
   it('uses only drill and check reports that a maintenance key has signed', async () => {
     const report = (hours: number, says: object, by = cluster) =>
       putReport(by, { ...says }, new Date(now.getTime() - hours * HOUR));
@@ -314,9 +305,9 @@ describe('the state of a cluster', () => {
 describe('the host files of a Kubernetes cluster', () => {
   const caKey = { name: 'etc/kubernetes/pki/ca.key', size: 0, mode: 0o600, sha256: '', chunks: [] };
   const attachments = [{ ...caKey, wholePath: true }];
-  const ofKubernetes = (peerUrl: string, key = 'key1'): Partial<SnapshotSummary> => ({
+  const ofKubernetes = (peerUrl: string): Partial<SnapshotSummary> => ({
     etcd: { members: [{ id: '1', name: 'cp1', learner: false, peerUrls: [peerUrl] }], alarms: [] },
-    kubernetes: { keys: 1, encrypted: [{ provider: 'aescbc', key, resources: ['secrets'], values: 1 }] },
+    kubernetes: { keys: 1, encrypted: [] },
   });
   const PEER_URL = 'https://10.0.0.1:2380';
   const listWarnings = async (): Promise<string[]> =>
@@ -391,21 +382,11 @@ describe('the host files of a Kubernetes cluster', () => {
     ]);
   });
 
-  it('count in an older snapshot until it is removed or the encryption key changes', async () => {
-    const backUp = async (hours: number, key: string): Promise<unknown[]> => {
-      await put(hours, 'proven', 'cluster', ofKubernetes(PEER_URL, key));
-      return [(await state(24)).operations?.hostFilesProblem, ...(await listWarnings())];
-    };
-    const missing = ['missing', expect.stringContaining('lost hosts cannot be replaced')];
-    expect(await backUp(6, 'key1')).toEqual(missing);
+  it('count in an older snapshot until it is removed', async () => {
     const withFiles = await put(5, 'proven', 'cluster', { ...ofKubernetes(PEER_URL), attachments });
-    expect(await backUp(4, 'key1')).toEqual([undefined]);
-    expect(await backUp(3, 'key1')).toEqual([undefined]);
-    expect(await backUp(2, 'key2')).toEqual([
-      'outdated',
-      expect.stringContaining('encrypts data with a key'),
-    ]);
+    await put(4, 'proven', 'cluster', ofKubernetes(PEER_URL));
+    expect(await listWarnings()).toEqual([]);
     await storage.delete(snapshotRecordName(cluster.id, withFiles.id));
-    expect(await backUp(1, 'key2')).toEqual(missing);
+    expect(await listWarnings()).toEqual([expect.stringContaining('lost hosts cannot be replaced')]);
   });
 });

@@ -27,7 +27,7 @@ import {
   type RpoState,
 } from './problems/health.ts';
 import { type Expectations, toClusterEvidence } from './cluster-evidence.ts';
-import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
+import { DETECTION_PERIOD_MS, recordOpenDeletions } from './open-deletions.ts';
 import { listProblems } from './problems/list-problems.ts';
 import { PROBLEM_CODES } from './problems/problem-kinds.ts';
 import { type ProblemList } from './problems/problem.ts';
@@ -63,7 +63,7 @@ export interface StoreStatus {
 export interface StatusOptions extends Expectations, ReadOptions {
   /** Restricts the result to this cluster. If the store does not know it, its state is `missing`. */
   readonly cluster?: string | undefined;
-  /** Allows a test write. A `backup-host` has the access that the backups use, while an `observer` may have only read access. */
+  /** Allows a test write, and recording the open mass deletions. A `backup-host` has the access that the backups use, while an `observer` may have only read access. */
   readonly testsWritesAs?: 'backup-host' | 'observer' | undefined;
   /** The problem list of the previous run, if the caller keeps it. Problems then keep their start times. */
   readonly previous?: ProblemList | undefined;
@@ -105,11 +105,15 @@ export async function readStoreStatus(
     if (tampering !== undefined)
       evidenceByCluster.set(selectedClusterName, { ...NOTHING_STORED, operations: { tampering } });
   }
-  for (const { name, cluster } of selectedClusters)
-    evidenceByCluster.set(
-      name,
-      await readStoredEvidence(cluster, clusterIdsWithChangeLog?.has(cluster.id) === true, options),
+  for (const { name, cluster } of selectedClusters) {
+    const stored = await readStoredEvidence(
+      cluster,
+      clusterIdsWithChangeLog?.has(cluster.id) === true,
+      options,
     );
+    evidenceByCluster.set(name, stored);
+    if (options.testsWritesAs !== undefined) await recordOpenDeletions(cluster, stored, now);
+  }
   return assessStore(store, evidenceByCluster, selectedClusters[0]?.cluster, options);
 }
 
@@ -132,9 +136,16 @@ export async function assessStore(
   const storeEvidence = {
     name: url,
     isEmpty: clusterEvidenceList.length === 0,
-    oldKeys: [...evidenceByCluster].flatMap(([cluster, { oldKeyRetiresAt, retiredAt }]) =>
-      oldKeyRetiresAt === undefined || retiredAt !== undefined ? [] : { cluster, retiresAt: oldKeyRetiresAt },
-    ),
+    oldKeys: clusterEvidenceList.flatMap(({ name, policy }) => {
+      const stored = evidenceByCluster.get(name)!;
+      const retiresAt = stored.oldKeyRetiresAt ?? stored.ownKeyRetiresAt;
+      const expectsBackups =
+        stored.retiredAt === undefined && stored.isReplica !== true && policy.isSuspended !== true;
+      // A reader that needs a newer key does not see the last backup.
+      return retiresAt !== undefined && expectsBackups && stored.needsNewerKey !== true
+        ? { cluster: name, retiresAt }
+        : [];
+    }),
     harmfulRules: (await findHarmfulRules(store.storage))?.flatMap((rule) =>
       rule.isFatal ? rule.message : [],
     ),
@@ -149,7 +160,13 @@ export async function assessStore(
     testsWritesAs &&
     testedCluster &&
     (await findRejectedWrite(testedCluster, problemList.problems, testsWritesAs === 'backup-host'));
-  if (rejectedWrite !== undefined) problemList = judge({ ...storeEvidence, ...rejectedWrite });
+  if (rejectedWrite !== undefined)
+    problemList = judge({
+      ...storeEvidence,
+      ...rejectedWrite,
+      // That error already says that the host's key is retired.
+      ...(rejectedWrite.error?.code === 'key.ended' && { oldKeys: [] }),
+    });
   return {
     problemList,
     clusters: clusterEvidenceList.map((evidence): ClusterState => {
@@ -181,7 +198,7 @@ async function findClustersWithChangeLog(
     cluster.store.memo !== undefined &&
     (await readPolicy(cluster)).policy?.maxLagMs !== undefined
   ) {
-    const sinceMs = +now - MASS_DELETION_OPEN_MS - MASS_DELETION_HISTORY_MS - SKEW_MS;
+    const sinceMs = +now - DETECTION_PERIOD_MS - MASS_DELETION_HISTORY_MS - SKEW_MS;
     const segments = (await ignoreObjectError(listSegmentObjects(cluster, { sinceMs }))) ?? [];
     if (segments.length > 0) return new Set([cluster.id]);
   }

@@ -10,7 +10,7 @@ export { recordBackupFailure } from './backup-failures.ts';
 export { type HostProbe, recordReadiness, withdrawReadiness } from './readiness.ts';
 export { type MemberFault } from './problems/evidence.ts';
 export { REJECTED_WRITES } from './rejected-writes.ts';
-export { isAbandoned, toClusterEvidence, toMaintenanceEvidence } from './cluster-evidence.ts';
+export { toClusterEvidence, toMaintenanceEvidence } from './cluster-evidence.ts';
 export { type ClusterReading, updateReading } from './update-reading.ts';
 export * from './problems/index.ts';
 export { type KeptSnapshot, type KeptSnapshots, toKeptSnapshot } from './kept-snapshots.ts';

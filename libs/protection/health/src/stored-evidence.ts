@@ -41,15 +41,17 @@ import {
 import { reviewHistory } from '@etcd-kloset/retention';
 import { type BackupFailure, readBackupFailure } from './backup-failures.ts';
 import { type LockEvidence, readLockEvidence } from './expiring-locks.ts';
-import { MASS_DELETION_OPEN_MS } from './problems/cluster-findings.ts';
+import { DETECTION_PERIOD_MS, readRecordedDeletions } from './open-deletions.ts';
+import { listMissingEncryptionKeys } from './problems/encryption-keys.ts';
 import {
   type ClusterEvidence,
   countsTowardsRpo,
+  type MassDeletionEvidence,
   type Readiness,
   toSnapshotEvidence,
 } from './problems/evidence.ts';
 import { findVersionDifference } from './problems/host-file-versions.ts';
-import { findHostFilesProblem } from './problems/host-files.ts';
+import { lacksRequiredHostFiles } from './problems/host-files.ts';
 import { listUnloggedDeletions } from './problems/key-loss-evidence.ts';
 import { readReadiness } from './readiness.ts';
 import { readTamperingEvidence } from './tampering-evidence.ts';
@@ -94,9 +96,15 @@ export interface StoredEvidence extends LockEvidence {
   readonly dataLoss?: DataLoss | undefined;
   /** Set if the newest snapshot was made with the key of an earlier epoch than the reader's: when that key is retired. */
   readonly oldKeyRetiresAt?: string | undefined;
+  /** Set if a rotation has replaced the reader's own key: when that key is retired. */
+  readonly ownKeyRetiresAt?: string | undefined;
   readonly policy?: ProtectionPolicy | undefined;
+  /** This store is a replication target with a policy of its own. */
+  readonly isReplica?: boolean | undefined;
   /** Since when the policy has limited the lag of continuous backup. */
   readonly followerExpectedSince?: string | undefined;
+  /** When the policy last stopped asking for continuous backup. */
+  readonly followerDismissedAt?: string | undefined;
   /** When the policy last ended a suspension. */
   readonly resumedAt?: string | undefined;
   /** When an administrator retired the cluster, unless it has been backed up since. */
@@ -110,6 +118,8 @@ export interface StoredEvidence extends LockEvidence {
   readonly readiness?: Readiness | undefined;
   /** The newest recent mass deletion in the change log, even if it was acknowledged. */
   readonly lastLoggedDeletion?: ReturnType<typeof toMassDeletionReport> | undefined;
+  /** The mass deletions that a monitor has recorded as open. */
+  readonly recordedDeletions?: readonly MassDeletionEvidence[] | undefined;
   readonly operations?: Pick<
     ClusterEvidence,
     | 'massDeletions'
@@ -118,7 +128,8 @@ export interface StoredEvidence extends LockEvidence {
     | 'holds'
     | 'policyViolations'
     | 'tampering'
-    | 'hostFilesProblem'
+    | 'lacksHostFiles'
+    | 'missingEncryptionKeys'
     | 'hostFileVersions'
   >;
 }
@@ -211,8 +222,12 @@ export async function readStoredEvidence(
     bytes: listing.bytes,
     policy,
     ownerPolicy: layers.owner,
+    isReplica: stored.isReplica,
     followerExpectedSince:
       history[history.findLastIndex((each) => each.policy?.maxLagMs === undefined) + 1]?.time.toISOString(),
+    followerDismissedAt: history
+      .findLast((each, index) => !expectsFollower(each.policy) && expectsFollower(history[index - 1]?.policy))
+      ?.time.toISOString(),
     resumedAt: history
       .findLast((each, index) => !each.policy?.suspended && history[index - 1]?.policy?.suspended)
       ?.time.toISOString(),
@@ -222,6 +237,10 @@ export async function readStoredEvidence(
     lastFailure: await readBackupFailure(cluster, journal, newestSnapshot),
     readiness: await readReadiness(cluster, journal, now),
     lastLoggedDeletion,
+    recordedDeletions: await readRecordedDeletions(cluster, journal, intactSnapshots),
+    ownKeyRetiresAt: listing.markers.epoch.some((id) => Number(id) > cluster.ring.epoch)
+      ? await readEpochEnd(cluster.store, cluster.ring)
+      : undefined,
     oldKeyRetiresAt: newestSnapshot && (await readKeyRetirementTime(cluster, newestSnapshot.id)),
     dataLoss: newestSnapshot && (await findDataLoss(cluster, newestSnapshot)),
     ...(newestSnapshot &&
@@ -237,7 +256,9 @@ export async function readStoredEvidence(
           needsOwner,
         })),
       policyViolations: incidents.filter(({ isViolation }) => isViolation).map(({ message }) => message),
-      hostFilesProblem: findHostFilesProblem(newestSnapshot, intactSnapshots.findLast(hasHostFiles)),
+      lacksHostFiles:
+        newestSnapshot && lacksRequiredHostFiles(newestSnapshot) && !intactSnapshots.some(hasHostFiles),
+      missingEncryptionKeys: listMissingEncryptionKeys(intactSnapshots),
       hostFileVersions: findVersionDifference(intactSnapshots, policy?.managedBy === 'setup'),
       massDeletions,
       keyLosses,
@@ -257,6 +278,10 @@ export async function readStoredEvidence(
   };
 }
 
+function expectsFollower(policy: ProtectionPolicy | undefined): boolean {
+  return (policy?.maxLagMs ?? policy?.followIntervalMs) !== undefined;
+}
+
 async function readKeyRetirementTime(cluster: Cluster, snapshot: string): Promise<string | undefined> {
   if (cluster.ring.epochs.length === 1) return undefined;
   const record = await ignoreObjectError(readSummaryAndEpoch(cluster, snapshot));
@@ -272,16 +297,21 @@ async function readOpenMassDeletions(
 ): Promise<
   Pick<ClusterEvidence, 'massDeletions' | 'keyLosses'> & Pick<StoredEvidence, 'lastLoggedDeletion'>
 > {
-  const openSinceMs = +now - MASS_DELETION_OPEN_MS;
+  const openSinceMs = +now - DETECTION_PERIOD_MS;
   const losses = findKeyLosses(snapshots, policy).filter(({ after }) => Date.parse(after.time) > openSinceMs);
-  // A logged deletion that has expired still explains the loss in the next snapshot.
+  // An older logged deletion still explains the loss in the next snapshot.
   const since = new Date(Math.min(openSinceMs, ...losses.map(({ before }) => Date.parse(before.time))));
   const logged = (hasChangeLog ? await readMassDeletions(cluster, policy, since) : []).map((deletion) =>
     toMassDeletionReport(snapshots.at(-1)?.cluster ?? cluster.id, deletion, policy),
   );
   const recent = logged.filter(({ until }) => Date.parse(until) > openSinceMs);
   return {
-    massDeletions: [...recent, ...listUnloggedDeletions(losses, logged, snapshots)],
+    massDeletions: [...recent, ...listUnloggedDeletions(losses, logged, snapshots)].map(
+      (deletion: MassDeletionEvidence) => ({
+        ...deletion,
+        timeline: snapshots.findLast(({ time }) => time <= (deletion.until ?? deletion.since))?.etcd.timeline,
+      }),
+    ),
     keyLosses: losses.map(({ before, after }) => ({
       before: { id: before.id, time: before.time },
       after: { id: after.id, time: after.time },

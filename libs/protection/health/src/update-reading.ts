@@ -41,6 +41,8 @@ import {
   readChangeLogPosition,
 } from './change-log-position.ts';
 import { toClusterEvidence } from './cluster-evidence.ts';
+import { recordOpenDeletions } from './open-deletions.ts';
+import { attachesEncryptionConfig } from './problems/encryption-keys.ts';
 import { findHostFilesVersion } from './problems/host-file-versions.ts';
 import { lacksRequiredHostFiles } from './problems/host-files.ts';
 import { listProblems } from './problems/list-problems.ts';
@@ -86,7 +88,6 @@ const UNANNOUNCED_ENDS: readonly ProblemCode[] = [
   'backup.incomplete',
   'change-log.mismatch',
   'change-log.unusable',
-  'etcd.mass-deletion',
   'store.tampered',
 ];
 /** How often the reports, the damage notes and the older records are listed. A worker can die before it announces a report. */
@@ -153,6 +154,7 @@ async function readCompletely(
   const lostNames = previous && (await listLostRecords(cluster, previous.snapshots));
   const stored = await readStoredEvidence(cluster, isChangeLogStored, { ...options, lostNames });
   await recordTampering(cluster, stored.operations?.tampering?.object, now);
+  await recordOpenDeletions(cluster, stored, now);
   const recordPrefix = snapshotRecordName(cluster.id, '');
   const watched =
     objects.length <= SMALL_FOLDER_OBJECTS
@@ -196,6 +198,9 @@ async function advance(
   const { problems } = listProblems({ clusters: [evidence], stores: [] }, { now });
   if (problems.some(({ code }) => UNANNOUNCED_ENDS.includes(code)) || stored.unreadable.length > 0)
     return undefined;
+  // A recent mass deletion can still grow, and has to be recorded if it stays open.
+  const hasRecentDeletion = (stored.operations?.massDeletions?.length ?? 0) > 0;
+  if (hasRecentDeletion && problems.some(({ code }) => code === 'etcd.mass-deletion')) return undefined;
   // The problem `etcd.data-lost` names the last write before the loss. A delayed follower can still store a newer one.
   if (stored.dataLoss !== undefined) return undefined;
   const entries = await listJournal(cluster, { since: journal.since });
@@ -318,6 +323,7 @@ function isOrdinarySuccessor(
     summary.etcd.timeline,
     lacksRequiredHostFiles(summary),
     findHostFilesVersion(summary),
+    (summary.kubernetes?.encrypted.length ?? 0) > 0 && attachesEncryptionConfig(summary),
     summary.kubernetes?.version,
     summary.kubernetes?.encrypted.map(({ provider, key }) => [provider, key]),
   ];

@@ -2300,6 +2300,8 @@ export interface components {
           | 'change-log.lagging'
           | 'drill.failed'
           | 'store.endangered'
+          | 'etcd.v2-keys'
+          | 'encryption-key.missing'
           | 'copy.lagging'
           | 'restore.failed'
           | 'restore.stuck'
@@ -2308,7 +2310,6 @@ export interface components {
           | 'host.not-installed'
           | 'host.departed'
           | 'etcd.near-quota'
-          | 'etcd.v2-keys'
           | 'certificate.expiring'
           | 'lock.expiring'
           | 'key.expiring'
@@ -2331,10 +2332,10 @@ export interface components {
         message: string;
       }[];
       /**
-       * @description `unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO. `starting`: the cluster was just added or resumed. `suspended`: its definition says so, and there is no critical problem. `unknown`: evidence is missing, and `summary` says why. `retired`: only in the list of retired clusters.
+       * @description `starting`: the cluster was just added or resumed. `suspended`: its definition says so, and there is no critical problem. `unknown`: evidence is missing, and `summary` says why. `retired`: only in the list of retired clusters.
        * @enum {string}
        */
-      status: 'healthy' | 'unhealthy' | 'unscheduled' | 'starting' | 'unknown' | 'retired' | 'suspended';
+      status: 'healthy' | 'unhealthy' | 'starting' | 'unknown' | 'retired' | 'suspended';
       summary: string;
       readonly warnings: {
         advice: string;
@@ -2373,6 +2374,8 @@ export interface components {
           | 'change-log.lagging'
           | 'drill.failed'
           | 'store.endangered'
+          | 'etcd.v2-keys'
+          | 'encryption-key.missing'
           | 'copy.lagging'
           | 'restore.failed'
           | 'restore.stuck'
@@ -2381,7 +2384,6 @@ export interface components {
           | 'host.not-installed'
           | 'host.departed'
           | 'etcd.near-quota'
-          | 'etcd.v2-keys'
           | 'certificate.expiring'
           | 'lock.expiring'
           | 'key.expiring'
@@ -2516,7 +2518,7 @@ export interface components {
       protectedUntil?: string | null;
       /** @description The worst backup result in each of the last 24 hours, oldest first. `stored` is a snapshot whose proof was not read. */
       recentHours?: ('none' | 'stored' | 'proven' | 'unproven' | 'failed' | 'mismatch')[];
-      /** @description The RPO that applies: `objectiveSeconds`, or two intervals of the schedule plus its jitter, or else that of the stored policy. */
+      /** @description The RPO that applies: `objectiveSeconds`, or two intervals of the schedule plus its jitter, or that of the stored policy, or else the default of 50 hours. */
       rpoSeconds?: number;
       running?: components['schemas']['Job'];
       /** @description The number of snapshots. Missing until the store has been scanned. */
@@ -3822,7 +3824,7 @@ export interface components {
         isMostKeys?: boolean;
         /** @description Apart from the deleted namespaces, too few keys were deleted to be reported. */
         isOnlyNamespaces?: boolean;
-        /** @description The deleted keys were created again, or the cluster was restored to an earlier point. */
+        /** @description The cluster was restored to a point before the deletion. */
         isRestored?: boolean;
         /** @description The number of deleted keys by resource kind. */
         kinds: {
@@ -3881,7 +3883,7 @@ export interface components {
         isMostKeys?: boolean;
         /** @description Apart from the deleted namespaces, too few keys were deleted to be reported. */
         isOnlyNamespaces?: boolean;
-        /** @description The deleted keys were created again, or the cluster was restored to an earlier point. */
+        /** @description The cluster was restored to a point before the deletion. */
         isRestored?: boolean;
         /** @description The number of deleted keys by resource kind. */
         kinds: {
@@ -6656,7 +6658,7 @@ export interface components {
       isMostKeys?: boolean;
       /** @description Apart from the deleted namespaces, too few keys were deleted to be reported. */
       isOnlyNamespaces?: boolean;
-      /** @description The deleted keys were created again, or the cluster was restored to an earlier point. */
+      /** @description The cluster was restored to a point before the deletion. */
       isRestored?: boolean;
       /** @description The number of deleted keys by resource kind. */
       kinds: {
@@ -7065,6 +7067,8 @@ export interface components {
         | 'change-log.lagging'
         | 'drill.failed'
         | 'store.endangered'
+        | 'etcd.v2-keys'
+        | 'encryption-key.missing'
         | 'copy.lagging'
         | 'restore.failed'
         | 'restore.stuck'
@@ -7073,7 +7077,6 @@ export interface components {
         | 'host.not-installed'
         | 'host.departed'
         | 'etcd.near-quota'
-        | 'etcd.v2-keys'
         | 'certificate.expiring'
         | 'lock.expiring'
         | 'key.expiring'

@@ -398,6 +398,16 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
     },
   },
   {
+    title: 'no backup has the key of encrypted Secrets',
+    code: 'encryption-key.missing',
+    async cause(site) {
+      await site.client.put('/registry/namespaces/default', 'x');
+      await site.client.put('/registry/secrets/default/db', 'k8s:enc:aescbc:v1:key1:ciphertext');
+      await site.backUp();
+    },
+    remedy: (site) => site.command(['confirm', 'encryption-keys/external', '--cluster', 'prod', '--yes']),
+  },
+  {
     title: 'etcd is down during a backup',
     code: 'backup.failed',
     reason: 'etcd does not answer',

@@ -68,7 +68,7 @@ const healthSchema = z
   .object({
     status: z.enum(HEALTH_STATUSES).meta({
       description:
-        '`unscheduled`: there is no problem, but the cluster has neither an active schedule nor an RPO. `starting`: the cluster was just added or resumed. `suspended`: its definition says so, and there is no critical problem. `unknown`: evidence is missing, and `summary` says why. `retired`: only in the list of retired clusters.',
+        '`starting`: the cluster was just added or resumed. `suspended`: its definition says so, and there is no critical problem. `unknown`: evidence is missing, and `summary` says why. `retired`: only in the list of retired clusters.',
     }),
     summary: z.string(),
     problems: z
@@ -84,7 +84,7 @@ const clusterStatusSchema = z
     health: healthSchema,
     rpoSeconds: count.optional().meta({
       description:
-        'The RPO that applies: `objectiveSeconds`, or two intervals of the schedule plus its jitter, or else that of the stored policy.',
+        'The RPO that applies: `objectiveSeconds`, or two intervals of the schedule plus its jitter, or that of the stored policy, or else the default of 50 hours.',
     }),
     policy: z
       .array(z.object({ setting: z.string(), value: z.string() }))

@@ -9,7 +9,12 @@ import {
   DEFAULT_KEEP_FOR_MS,
   formatPolicyDuration,
 } from '@etcd-kloset/kloset';
-import { type Observer, version, listKubernetesKeyPrefixes } from '@etcd-kloset/snapshot-io';
+import {
+  includesEncryptionConfig,
+  type Observer,
+  version,
+  listKubernetesKeyPrefixes,
+} from '@etcd-kloset/snapshot-io';
 import {
   detectTimeline,
   findCheckpoints,
@@ -119,6 +124,9 @@ export async function buildSnapshotDraft(
       ...buildSummary(id, options, parent, stored, scannedContent, storedAttachments, kubernetesVersion),
       etcd: etcdInfoWithTimeline,
       keys,
+      hasEncryptionConfig: scannedContent.kubernetes?.encrypted.length
+        ? await includesEncryptionConfig(options.attachments)
+        : undefined,
       readBackAt: parent.read.readBackAt ?? startedAt.toISOString(),
       lastRowCrc: lastRevisionChecksums?.firstRow,
       laterRowsCrc: lastRevisionChecksums?.laterRows,

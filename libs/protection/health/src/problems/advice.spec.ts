@@ -40,7 +40,8 @@ const CLUSTERS: Record<string, Partial<ClusterEvidence>> = {
   missing: { backups: { ...backups, restorable: undefined }, lastFailure: { ...failure, at: ago(1) } },
   inherited: { policy: { inheritedSnapshot: 'c', isPaused: true, scheduleWarning: 'It is too slow.' } },
   future: { backups: { ...backups, restorable: { ...snapshot, time: ago(-600) } }, droppedAt: ago(1) },
-  old: { policy: { rpoMs: 1, warnDrillAgeMs: 1 }, certificateExpiresAt: ago(1), hostFilesProblem: 'missing' },
+  old: { policy: { rpoMs: 1, warnDrillAgeMs: 1 }, certificateExpiresAt: ago(1), lacksHostFiles: true },
+  encrypted: { missingEncryptionKeys: ['key1 (aescbc)'] },
   joined: { joinConfirmedAt: ago(24 * 60) },
   due: { policy: { warnAgeMs: 1 }, drill: { time: ago(1), passed: false }, damageFoundAt: ago(1) },
   log: { changeLog: { unusable: 'gap', mismatch: 'hash' }, follower: { storedUntil: ago(9), maxLagMs: 1 } },
@@ -53,7 +54,7 @@ const CLUSTERS: Record<string, Partial<ClusterEvidence>> = {
   },
   hosts: {
     policy: { hostCount: 3 },
-    hostFilesProblem: 'missing',
+    lacksHostFiles: true,
     readiness: {
       obstacles: [],
       readyHosts: [],
@@ -170,6 +171,8 @@ describe('the advice of a fleet', () => {
     ['name.ambiguous', ['confirm']],
     ['retention.stopped', ['confirm']],
     ['host.not-installed', ['confirm']],
+    ['etcd.v2-keys', ['confirm']],
+    ['encryption-key.missing', ['confirm']],
     ['policy.violated', []],
   ])('lets a team handle %s through the API with %j', (code, names) => {
     const commands = listCommands(formatText(find(code), THROUGH_API));

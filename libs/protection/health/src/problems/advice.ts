@@ -147,6 +147,7 @@ const CLUSTER_COMMANDS: readonly ClusterCommand[] = [
   'drill',
   'locks extend',
   'policy reverse',
+  'policy set',
   'policy show',
   'recover',
   'repair',

@@ -15,6 +15,9 @@ import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 const PROOF_REMEDY =
   'Make sure that a quorum of the members answers at the endpoints or at the addresses that they advertise, and that the setting `proof` is `all`. Then take a backup.';
 
+const OWN_RPO_REMEDY =
+  'If the cluster is backed up less often on purpose, set its RPO, for example with `etcd-kloset policy set --max-age 8d`.';
+
 export function* findBackupProblems(
   cluster: ClusterEvidence,
   backups: BackupEvidence,
@@ -73,7 +76,7 @@ export function buildRevokedKeyFinding(snapshotIds: readonly string[]): Finding 
 }
 
 function* findRpoProblems(
-  { policy: { rpoMs, warnAgeMs, inheritedSnapshot } }: ClusterEvidence,
+  { policy: { rpoMs, hasDefaultRpo, warnAgeMs, inheritedSnapshot } }: ClusterEvidence,
   { latest, restorable }: BackupEvidence,
   now: Date,
 ): Generator<Finding> {
@@ -112,8 +115,9 @@ function* findRpoProblems(
     yield {
       code: 'backup.too-old',
       since: new Date(takenAtMs + rpoMs).toISOString(),
-      cause: `${backupDescription} is from ${formatTime(restorable.time)}, and the RPO is ${formatDuration(rpoMs)}.`,
+      cause: `${backupDescription} is from ${formatTime(restorable.time)}, and the ${hasDefaultRpo === true ? 'default ' : ''}RPO is ${formatDuration(rpoMs)}.`,
       ...overdueAdvice,
+      ...(hasDefaultRpo === true && { remedy: `${overdueAdvice.remedy} ${OWN_RPO_REMEDY}` }),
     };
   else if (warnAgeMs !== undefined && ageMs > warnAgeMs) {
     const deadlineSentence =
@@ -184,8 +188,9 @@ function* findEtcdProblems(
       since: time,
       cause: `etcd has ${latest.v2Data === 'keys' ? 'keys' : 'users, and possibly keys,'} of the v2 API. No backup contains them, and a recovery drops them.`,
       remedy:
-        'Move the application to the v3 API. Then delete the v2 keys or turn off --enable-v2, and take a new backup.',
-      action: 'back-up',
+        'Move the application to the v3 API. Then delete the v2 keys or turn off --enable-v2, and take a new backup. If you back up the v2 data in another way, or do not need it, confirm that.',
+      action: 'acknowledge',
+      acknowledgement: `v2-data/${latest.v2Data}`,
     };
   if (isNearQuota(database)) yield { ...buildNearQuotaFinding(database), since: time };
 }

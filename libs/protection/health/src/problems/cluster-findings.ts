@@ -6,7 +6,8 @@ import {
   OTHER_KEYS,
   SKEW_MS,
 } from '@etcd-kloset/kloset';
-import { DAY_MS, formatDuration, HOUR_MS } from '@etcd-kloset/timing';
+import { isDeletionConfirmedAsKeyLoss } from '@etcd-kloset/retention';
+import { formatDuration, HOUR_MS } from '@etcd-kloset/timing';
 import { findBackupProblems } from './backup-findings.ts';
 import { findCertificateProblems } from './certificate-findings.ts';
 import {
@@ -18,17 +19,15 @@ import {
   showsCorruptMember,
 } from './evidence.ts';
 import { isFailureOfEtcd } from './etcd-outage.ts';
-import { findFailureReason, withLastError } from './failure-reasons.ts';
+import { findFailureReason, showsDamage, withLastError } from './failure-reasons.ts';
 import { findVersionProblem } from './host-file-versions.ts';
+import { buildEncryptionKeysFinding } from './encryption-keys.ts';
 import { buildHostFilesFinding } from './host-files.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 import { findPolicyProblems } from './policy-violations.ts';
 import { findReadinessProblems } from './readiness-findings.ts';
 import { withTampering } from './tampering.ts';
 import { findHoldProblems } from './hold-findings.ts';
-
-/** A mass deletion that no operator has acknowledged is reported for this long. */
-export const MASS_DELETION_OPEN_MS = DAY_MS;
 
 /** A join job may run only once an hour from cron, and another host takes over from a silent one after half of this time. */
 const JOIN_SILENCE_WARNING_MS = 6 * HOUR_MS;
@@ -154,6 +153,23 @@ export function isAcknowledged(token: string, acknowledgedTokens: readonly strin
   });
 }
 
+export function isDeletionClosed(
+  deletion: MassDeletionEvidence,
+  { acknowledged, keyLosses }: Pick<ClusterEvidence, 'acknowledged' | 'keyLosses'>,
+): boolean {
+  return (
+    deletion.isRestored === true ||
+    isAcknowledged(buildMassDeletionId(deletion), acknowledged) ||
+    isDeletionConfirmedAsKeyLoss(deletion, acknowledged, keyLosses)
+  );
+}
+
+const ENDING_CONTINUOUS_BACKUP = {
+  'change-log': 'If it was stopped on purpose, confirm that.',
+  policy: 'If it was stopped on purpose, run `etcd-kloset policy set --max-lag none`.',
+  definition: "To end continuous backup on purpose, turn it off in the cluster's definition.",
+} as const;
+
 function* findChangeLogProblems(
   { backups, changeLog, follower }: ClusterEvidence,
   now: Date,
@@ -176,7 +192,7 @@ function* findChangeLogProblems(
       action: 'back-up',
     };
   if (follower === undefined) return;
-  const { storedUntil, readAt = now, maxLagMs, enabledAt, isOptional = false } = follower;
+  const { storedUntil, readAt = now, maxLagMs, enabledAt, expectedBy } = follower;
   if (storedUntil !== undefined && +new Date(readAt) - Date.parse(storedUntil) <= maxLagMs) return;
   const lastError =
     follower.lastError && follower.lastError.at >= (storedUntil ?? '') ? follower.lastError : undefined;
@@ -190,8 +206,11 @@ function* findChangeLogProblems(
       storedUntil === undefined
         ? 'Continuous backup has stored nothing.'
         : `Continuous backup is too far behind, and at most ${formatDuration(maxLagMs)} is allowed. It has stored the changes up to ${formatTime(storedUntil)}.`,
-    remedy: isOptional ? `${remedy} If it was stopped on purpose, confirm that.` : remedy,
-    ...(isOptional && { action: 'acknowledge', acknowledgement: buildStoppedFollowerAckToken(follower) }),
+    remedy: expectedBy === undefined ? remedy : `${remedy} ${ENDING_CONTINUOUS_BACKUP[expectedBy]}`,
+    ...(expectedBy === 'change-log' && {
+      action: 'acknowledge',
+      acknowledgement: buildStoppedFollowerAckToken(follower),
+    }),
   };
   yield withLastError(finding, "The follower's last error was", lastError);
 }
@@ -256,15 +275,17 @@ export function* findMaintenanceProblems(
         'Take a new backup, repair the store with `etcd-kloset repair`, and check it again with the owner key or a maintenance key.',
       action: 'check',
     };
-  for (const { task, message, advice } of failedTasks)
+  for (const { task, code, message, advice } of failedTasks)
     yield task === 'copies'
       ? {
           code: 'copy.failed',
+          ...(showsDamage(code) && { severity: 'critical' }),
           cause: `The services could not replicate a snapshot: ${asSentence(message)}`,
           remedy: advice ?? 'Check both stores. The copy is retried every hour.',
         }
       : {
           code: 'maintenance.failed',
+          ...(showsDamage(code) && { severity: 'critical' }),
           subject: task,
           cause: `The ${task} of the cluster's backups does not succeed: ${asSentence(message)}`,
           remedy:
@@ -281,12 +302,12 @@ export function* findMaintenanceProblems(
 }
 
 function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Finding> {
-  const { policy, backups, hostFilesProblem, hostFileVersions } = cluster;
+  const { policy, backups, lacksHostFiles, hostFileVersions, missingEncryptionKeys = [] } = cluster;
+  if (missingEncryptionKeys.length > 0) yield buildEncryptionKeysFinding(missingEncryptionKeys);
   yield* findCertificateProblems(cluster, now);
   const versionProblem =
     hostFileVersions && backups?.latest && findVersionProblem(hostFileVersions, backups.latest.time);
-  if (hostFilesProblem !== undefined)
-    yield buildHostFilesFinding(hostFilesProblem, policy.hostCount !== undefined);
+  if (lacksHostFiles === true) yield buildHostFilesFinding(policy.hostCount !== undefined);
   else if (versionProblem !== undefined) yield versionProblem;
   const { joinConfirmedAt } = cluster;
   const isLongAgo = (time: string): boolean => +now - Date.parse(time) > JOIN_SILENCE_WARNING_MS;

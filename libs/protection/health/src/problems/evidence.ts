@@ -7,7 +7,6 @@ import {
 } from '@etcd-kloset/kloset';
 import { type Hold, type KeyLossSpan } from '@etcd-kloset/retention';
 import { type VersionDifference } from './host-file-versions.ts';
-import { type HostFilesProblem } from './host-files.ts';
 import { type ProblemCode } from './problem-kinds.ts';
 import { type Problem } from './problem.ts';
 import { type LimitName } from '@etcd-kloset/kloset/policy-settings';
@@ -89,7 +88,9 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly certificateSource?: CertificateSource | undefined;
   /** When the join job last confirmed the connection and the host files, if the cluster has such a job. */
   readonly joinConfirmedAt?: string | undefined;
-  readonly hostFilesProblem?: HostFilesProblem | undefined;
+  readonly lacksHostFiles?: boolean | undefined;
+  /** The keys with which Kubernetes has encrypted values, and whose configuration no backup has. */
+  readonly missingEncryptionKeys?: readonly string[] | undefined;
   readonly hostFileVersions?: VersionDifference | undefined;
 }
 
@@ -129,6 +130,8 @@ export interface Readiness {
 
 /** What the operator expects of a cluster. */
 export interface HealthPolicy extends Readonly<Partial<Record<LimitName, number | undefined>>> {
+  /** Nobody has set an RPO, so `rpoMs` is the default. */
+  readonly hasDefaultRpo?: boolean | undefined;
   /** How the users of this installation run a drill that is overdue. */
   readonly drillRemedy?: string | undefined;
   /** When the cluster was registered. Its health status is `starting` until its first backup is due. */
@@ -177,10 +180,10 @@ export interface FollowerEvidence {
   /** When continuous backup was enabled. The follower has `maxLagMs` from then to start. */
   readonly enabledAt?: string | undefined;
   /**
-   * True if a follower is expected only because the store shows that one ran. An operator can then acknowledge that it
-   * was stopped on purpose.
+   * What an operator changes to end continuous backup on purpose. With `change-log`, a follower is expected only because
+   * the store shows that one ran, and a confirmation ends that.
    */
-  readonly isOptional?: boolean | undefined;
+  readonly expectedBy?: 'change-log' | 'policy' | 'definition' | undefined;
   /** The last error that has interrupted the follower. */
   readonly lastError?: (Failure & { readonly at: string }) | undefined;
 }
@@ -202,6 +205,8 @@ export interface MassDeletionEvidence {
   readonly deletedAgain?: number | undefined;
   readonly revisionBefore: number;
   readonly lastRevision?: number | undefined;
+  /** The timeline in which the keys were deleted. */
+  readonly timeline?: number | undefined;
 }
 
 /** The facts in a snapshot's summary that problems are derived from. */
@@ -262,9 +267,9 @@ export interface StoreEvidence extends PartialEvidence {
   readonly full?: Failure | undefined;
   /** The queues of this store's backups that have jobs and no worker. */
   readonly unservedQueues?: readonly string[] | undefined;
-  /** Descriptions of the lifecycle rules that would destroy the store. */
   /** The clusters whose last backup used a key of an earlier epoch. */
   readonly oldKeys?: readonly { readonly cluster: string; readonly retiresAt: string }[] | undefined;
+  /** Descriptions of the lifecycle rules that would destroy the store. */
   readonly harmfulRules?: readonly string[] | undefined;
   readonly locks?: readonly ExpiringLock[] | undefined;
   /** Registered clusters whose definitions cannot be read or verified. */
@@ -272,7 +277,8 @@ export interface StoreEvidence extends PartialEvidence {
   /** The clusters that have backups here, but are not backed up here by the services: copies, for example. */
   readonly otherClusters?: readonly (MaintenanceEvidence & { readonly name: string })[] | undefined;
   /** The maintenance tasks that have failed or are overdue. */
-  readonly failedTasks?: readonly (Omit<Failure, 'code'> & { readonly task: string })[] | undefined;
+  readonly failedTasks?:
+    readonly (Omit<Failure, 'code'> & { readonly task: string; readonly code?: string })[] | undefined;
   /** The replication into this store, by source. */
   readonly copies?: readonly ReplicationEvidence[] | undefined;
 }

@@ -53,3 +53,8 @@ export function withLastError(finding: Finding, label: string, error: Failure | 
     remedy: error.advice ?? finding.remedy,
   };
 }
+
+/** Whether a task has failed because it met a corrupt object. That is a known loss, even if no check has found it yet. */
+export function showsDamage(code: string | undefined): boolean {
+  return code === 'object.rotten' || code === 'copy.target-damaged';
+}

@@ -8,7 +8,6 @@ import { type Problem, type ProblemList, type UnconfirmedCluster } from './probl
 export const HEALTH_STATUSES = [
   'healthy',
   'unhealthy',
-  'unscheduled',
   'starting',
   'unknown',
   'retired',
@@ -16,7 +15,6 @@ export const HEALTH_STATUSES = [
 ] as const;
 
 export interface Health {
-  /** `unscheduled`: there is no problem, but no RPO says how old the backups may become. */
   readonly status: (typeof HEALTH_STATUSES)[number];
   /** One sentence: the first problem, the reason for the lack of evidence, or the age of the last backup. */
   readonly summary: string;
@@ -68,14 +66,7 @@ export function assessHealth(
       problems: criticalProblems,
       warnings,
     };
-  return policy.rpoMs === undefined
-    ? {
-        status: 'unscheduled',
-        summary: `${lastBackupSentence} No schedule or RPO is set.`,
-        problems: criticalProblems,
-        warnings,
-      }
-    : { status: 'healthy', summary: lastBackupSentence, problems: criticalProblems, warnings };
+  return { status: 'healthy', summary: lastBackupSentence, problems: criticalProblems, warnings };
 }
 
 /** Whether the list has an open problem of this kind for the cluster. */

@@ -2,12 +2,20 @@
 import { formatTime } from '@etcd-kloset/errors';
 import { findMaintenanceProblems } from './cluster-findings.ts';
 import { type ExpiringLock, type OutdatedKey, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
-import { findFailureReason } from './failure-reasons.ts';
-import { PROBLEM_KINDS } from './problem-kinds.ts';
+import { findFailureReason, showsDamage } from './failure-reasons.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
 export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<Finding> {
-  const { name, error, full, harmfulRules = [], locks = [], leftOut = [], failedTasks = [] } = store;
+  const {
+    name,
+    error,
+    full,
+    harmfulRules = [],
+    oldKeys = [],
+    locks = [],
+    leftOut = [],
+    failedTasks = [],
+  } = store;
   if (error !== undefined)
     yield {
       code: 'store.unavailable',
@@ -32,18 +40,7 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
       remedy: "Remove the rules, or exclude the store's prefix from them.",
     };
   if (locks.length > 0) yield buildExpiringLocksFinding(name, locks, now);
-  const oldKeys = store.oldKeys?.filter(({ retiresAt }) => Date.parse(retiresAt) > +now) ?? [];
-  if (oldKeys.length > 0) {
-    const clusters = oldKeys.map(({ cluster }) => cluster).sort();
-    yield {
-      code: 'key.expiring',
-      clusters,
-      action: 'renew-key',
-      cause: `The last backup of ${formatTruncatedList(clusters)} used a key that is retired at ${formatTime(oldKeys.map(({ retiresAt }) => retiresAt).sort()[0]!)}.`,
-      remedy:
-        'Replace the key of each of these clusters with a new one. The problem closes with their next backups.',
-    };
-  }
+  if (oldKeys.length > 0) yield buildOldKeysFinding(oldKeys, now);
   for (const { cluster, message } of leftOut)
     yield {
       code: 'cluster.left-out',
@@ -69,13 +66,26 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
         ...finding,
         subject: finding.subject === undefined ? cluster.name : `${cluster.name}/${finding.subject}`,
         clusters: [cluster.name],
-        // The problem is not critical, because a registered cluster can still be restored from its own store.
-        severity:
-          PROBLEM_KINDS[finding.code].severity === 'critical'
-            ? 'error'
-            : PROBLEM_KINDS[finding.code].severity,
         cause: `Store ${name}: ${finding.cause}`,
       };
+}
+
+/** Once a key is retired, the problem names only the clusters that cannot be backed up. */
+function buildOldKeysFinding(keys: NonNullable<StoreEvidence['oldKeys']>, now: Date): Finding {
+  const retiredKeys = keys.filter(({ retiresAt }) => Date.parse(retiresAt) <= +now);
+  const isRetired = retiredKeys.length > 0;
+  const reportedKeys = isRetired ? retiredKeys : keys;
+  const clusters = reportedKeys.map(({ cluster }) => cluster).sort();
+  const [retiresAt] = reportedKeys.map((key) => key.retiresAt).sort();
+  return {
+    code: 'key.expiring',
+    ...(isRetired && { severity: 'critical', reason: 'already retired' }),
+    clusters,
+    action: 'renew-key',
+    cause: `The last backup of ${formatTruncatedList(clusters)} used a key that ${isRetired ? 'was' : 'is'} retired at ${formatTime(retiresAt!)}. Backups with that key fail from then on.`,
+    remedy:
+      'Replace the key of each of these clusters with a new one. The problem closes with their next backups.',
+  };
 }
 
 function buildExpiringLocksFinding(store: string, locks: readonly ExpiringLock[], now: Date): Finding {
@@ -109,6 +119,7 @@ function* findReplicationProblems({ name, copies = [] }: StoreEvidence): Generat
     for (const { cluster, error } of failed)
       yield {
         code: 'copy.failed',
+        ...(showsDamage(error?.code) && { severity: 'critical' }),
         subject: `${from}/${cluster}`,
         clusters: [cluster],
         cause: `A snapshot could not be copied from the store ${from} to the store ${name}: ${asSentence(error?.message ?? 'no reason was recorded')}`,

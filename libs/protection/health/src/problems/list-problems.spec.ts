@@ -458,8 +458,10 @@ describe('a mass deletion', () => {
     expect(deriveWith({ id: '20260501t000000000z-00000000', time: at(0) })).toEqual([]);
   });
 
-  it('closes after a day', () => {
-    expect(derive(1441, [cluster('a', 1441, { massDeletions: [deletion] })])).toEqual([]);
+  it('does not close with time', () => {
+    expect(derive(1441, [cluster('a', 1441, { massDeletions: [deletion] })])).toEqual([
+      'etcd.mass-deletion a',
+    ]);
   });
 });
 
@@ -471,13 +473,24 @@ it('opens a reported problem when its start time has passed', () => {
   expect(derive(5, [], {}, { reported })).toEqual(['restore.stuck x']);
 });
 
-it('reports damage in a copy without making the cluster unhealthy, and keeps it open while the result is unknown', () => {
+it('makes a cluster unhealthy if its copy is damaged, and keeps it open while the result is unknown', () => {
   const otherClusters = [{ name: 'a', damageFoundAt: at(0) }];
   const inOtherStore = [cluster('a', 0, { store: 'other' })];
   expect(derive(1, inOtherStore, { otherClusters })).toEqual(['store.damaged a']);
-  expect(health('a')).toMatchObject({ status: 'healthy', warnings: [{ severity: 'error', store: 'main' }] });
+  expect(health('a')).toMatchObject({ status: 'unhealthy', problems: [{ store: 'main' }] });
   expect(derive(2, inOtherStore, { undecided: ['store.damaged'] })).toEqual(['store.damaged a']);
   expect(derive(3, inOtherStore, { otherClusters: [{ name: 'a' }] })).toEqual([]);
+});
+
+it.each([
+  ['object.rotten', 'unhealthy'],
+  ['storage.unreachable', 'healthy'],
+])('a copy that has failed with %s leaves its cluster %s', (code, status) => {
+  const error = { code, message: 'It failed.' };
+  derive(1, [cluster('a', 0, { failedTasks: [{ task: 'replication', ...error }] }), cluster('b', 0)], {
+    copies: [{ from: 'other', late: [], failed: [{ cluster: 'b', error }] }],
+  });
+  expect([health('a').status, health('b').status]).toEqual([status, status]);
 });
 
 it('reports damage to the only backup as one incident', () => {
@@ -522,7 +535,7 @@ it('does not report a gap after its cause has ended, also if the gap had not ope
 });
 
 it('does not blame the follower service for a follow command that died', () => {
-  const follower = { storedUntil: at(0), maxLagMs: MINUTE, isOptional: true };
+  const follower = { storedUntil: at(0), maxLagMs: MINUTE, expectedBy: 'change-log' } as const;
   for (const minute of [5, 7])
     expect(derive(minute, [cluster('a', 0, { follower })], {}, { hasFollower: false })).toEqual([
       'change-log.lagging a',

@@ -7,12 +7,11 @@
  * - A problem keeps its id and its start time for as long as it is open.
  * - The function is pure. Without the previous list, it derives what the evidence alone shows.
  */
-import { isDeletionConfirmedAsKeyLoss } from '@etcd-kloset/retention';
 import {
   findClusterProblems,
   isAcknowledged,
   isCoveredBySuspension,
-  MASS_DELETION_OPEN_MS,
+  isDeletionClosed,
 } from './cluster-findings.ts';
 import { type ClusterEvidence, type Evidence } from './evidence.ts';
 import { findServiceProblems, findStoreProblems } from './installation-findings.ts';
@@ -132,7 +131,7 @@ export function listProblems(evidence: Evidence, { now, previous, settleMs = 0 }
   }
 
   const unacknowledgedCandidates = [...candidatesById.values()]
-    .filter(({ problem }) => !isClosed(problem, clustersByName.get(problem.clusters[0] ?? ''), now))
+    .filter(({ problem }) => !isClosed(problem, clustersByName.get(problem.clusters[0] ?? '')))
     .sort((a, b) => PROBLEM_CODES.indexOf(a.problem.code) - PROBLEM_CODES.indexOf(b.problem.code));
   const linkedProblems = linkProblemsToCauses(unacknowledgedCandidates, {
     now,
@@ -193,7 +192,7 @@ function isAboutCluster({ id, store = '', code }: Problem): boolean {
   return id.startsWith(kindAndStoreIdPrefix) && id[kindAndStoreIdPrefix.length] !== '/';
 }
 
-/** A cluster without an RPO has this long for its first backup. */
+/** A cluster without an RPO of its own has this long for its first backup. */
 const FIRST_BACKUP_MS = 3_600_000;
 
 /** Why a finding is not yet a problem for a cluster that was just added or resumed. */
@@ -217,7 +216,10 @@ function findGracePeriodReason({ code }: Finding, cluster: ClusterEvidence, now:
     (code === 'backup.missing' || code === 'backup.predates-cluster') &&
     !hasSnapshotSinceRegistration &&
     lastFailure === undefined &&
-    isWithinGracePeriod(policy.registeredAt, policy.rpoMs ?? FIRST_BACKUP_MS);
+    isWithinGracePeriod(
+      policy.registeredAt,
+      (policy.hasDefaultRpo ? undefined : policy.rpoMs) ?? FIRST_BACKUP_MS,
+    );
   return awaitsFirstBackup ? 'The cluster was just added, and has no backup yet.' : undefined;
 }
 
@@ -264,19 +266,14 @@ function lacksEvidenceToClose(
   return code === 'backup.failed' && (cluster.backups.latest?.time ?? '') < since;
 }
 
-/** Whether a problem was acknowledged, or is a mass deletion that was undone or has expired. */
-function isClosed(problem: Problem, cluster: ClusterEvidence | undefined, now: Date): boolean {
-  const { code, since, acknowledgement } = problem;
+/** Whether a problem was acknowledged, or is a mass deletion that was undone. */
+function isClosed(problem: Problem, cluster: ClusterEvidence | undefined): boolean {
+  const { code, acknowledgement } = problem;
   if (acknowledgement !== undefined && isAcknowledged(acknowledgement, cluster?.acknowledged)) return true;
   if (code !== 'etcd.mass-deletion') return false;
   const place = { store: cluster?.store, cluster: cluster?.name };
   const deletion = cluster?.massDeletions?.findLast(
     ({ revisionBefore }) => buildProblemId(code, place, String(revisionBefore)) === problem.id,
   );
-  if (
-    deletion !== undefined &&
-    isDeletionConfirmedAsKeyLoss(deletion, cluster?.acknowledged, cluster?.keyLosses)
-  )
-    return true;
-  return deletion?.isRestored === true || +now - Date.parse(since) > MASS_DELETION_OPEN_MS;
+  return deletion !== undefined && isDeletionClosed(deletion, cluster!);
 }

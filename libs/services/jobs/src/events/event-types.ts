@@ -105,7 +105,7 @@ export const massDeletionSchema = z.object({
     .meta({ description: 'Apart from the deleted namespaces, too few keys were deleted to be reported.' }),
   isMostKeys: z.boolean().optional().meta({ description: 'More keys were lost than the cluster had left.' }),
   isRestored: z.boolean().optional().meta({
-    description: 'The deleted keys were created again, or the cluster was restored to an earlier point.',
+    description: 'The cluster was restored to a point before the deletion.',
   }),
   deletedAgain: z
     .number()

@@ -81,10 +81,6 @@ function listAncestors(folder: string): string[] {
   return listFolderPath(folder).filter((each) => each.length > 1 && each !== folder);
 }
 
-export function areNested(a: string, b: string): boolean {
-  return a.startsWith(b) || b.startsWith(a);
-}
-
 export function countLosses(losses: readonly FolderLoss[]): number {
   return losses.reduce((sum, { count }) => sum + count, 0);
 }
@@ -200,7 +196,7 @@ export function summarizeFolderLosses(
   allLosses: readonly FolderLoss[],
   isMostKeys: boolean,
   minKeys: number,
-): { count: number; deletedAgain: number; firstRevision: number; folders: string[]; prefixes: string[] } {
+): { count: number; deletedAgain: number; firstRevision: number; prefixes: string[] } {
   const losses = allLosses.filter(({ folder }) => isMostKeys || !isGarbageCollectedFolder(folder));
   const lossFolders = new Set(losses.map(({ folder }) => folder));
   const lossRevisions = new Set(losses.map(({ firstRevision }) => firstRevision));
@@ -233,5 +229,5 @@ export function summarizeFolderLosses(
   const count = countLosses(shrunk);
   const deletedAgain =
     countDeletions(listChanges(affectedGroups).filter(([revision]) => revision >= firstRevision)) - count;
-  return { count, deletedAgain, firstRevision, folders, prefixes };
+  return { count, deletedAgain, firstRevision, prefixes };
 }

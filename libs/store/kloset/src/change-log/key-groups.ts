@@ -21,7 +21,7 @@ export interface KeyGroup {
   readonly deleted: SampledKey[];
 }
 
-export const SAMPLE_SIZE = 32;
+const SAMPLE_SIZE = 32;
 export const MAX_FOLDER_DEPTH = 3;
 const MAX_GROUPS = 64;
 const MAX_CHANGES = 512;

@@ -28,7 +28,6 @@ import {
 } from './folder-losses.ts';
 import { decodeKeyGroups, findFewestKeysLeft, findLastDeletion } from './key-groups.ts';
 import { findNamespaceDeletions } from './namespace-deletions.ts';
-import { isDeletionRestored } from './restored-deletions.ts';
 import { isRolledBackTo, type RestoredSnapshot } from './rolled-back.ts';
 import {
   createRoutineFilter,
@@ -76,7 +75,7 @@ export interface MassDeletion {
   readonly isOnlyNamespaces?: boolean | undefined;
   /** More keys were lost than the cluster had left. */
   readonly isMostKeys?: boolean | undefined;
-  /** The cluster was restored to a point before the deletion, or keys outside Kubernetes were created again. */
+  /** The cluster was restored to a point before the deletion. */
   readonly isRestored?: boolean | undefined;
   /** Further deletions that `deleted` omits, because their keys were created or restored during the period. */
   readonly deletedAgain?: number | undefined;
@@ -253,17 +252,6 @@ export function findMassDeletionsInActivity(
       .map(({ kind }) => kind);
     const isOnlyNamespaces =
       deletedNamespaces.length > 0 && emptiedKinds.length === 0 && deletedElsewhere < minKeys;
-    // That objects of the same names exist again does not show that they are as before. Only `revert` verifies that.
-    const hasObjects =
-      deletedNamespaces.length > 0 || Object.keys(summary.kinds).some((kind) => kind !== OTHER_KEYS);
-    const isRestored =
-      !hasObjects &&
-      isDeletionRestored(activityByMinute, {
-        firstMinute: leadMinute,
-        lastMinute,
-        revisionBefore: summary.revisionBefore,
-        folders: folderLosses.folders,
-      });
     massDeletions.push({
       since: new Date(firstMinute * MINUTE_MS),
       until: new Date((lastMinute + 1) * MINUTE_MS),
@@ -272,7 +260,6 @@ export function findMassDeletionsInActivity(
       emptiedKinds: emptiedKinds.length === 0 ? undefined : [...new Set(emptiedKinds)],
       isOnlyNamespaces: isOnlyNamespaces || undefined,
       isMostKeys: isMostKeys || undefined,
-      isRestored: isRestored || undefined,
       deletedAgain: folderLosses.deletedAgain || undefined,
       lastRevision: findLastDeletion(entries.filter(({ kind }) => !isRoutinelyDeletedKind(kind))),
     });

@@ -173,6 +173,8 @@ export const summarySchema = z.object({
       kubernetesVersion: z.string().optional(),
     }),
   ),
+  /** Set if Kubernetes has encrypted values: whether an attachment is an EncryptionConfiguration. Absent if that is unknown. */
+  hasEncryptionConfig: z.boolean().optional(),
   kubernetes: z
     .object({
       keys: count,

@@ -29,6 +29,7 @@ const LIFETIMES: ReadonlyMap<string, Lifetime> = new Map(
     confirmation: DECISION,
     copies: LOCAL_RECORD,
     decision: LOCAL_DECISION,
+    deletions: TRANSIENT,
     discard: LOCAL_DECISION,
     evidence: RECORD,
     failure: TRANSIENT,

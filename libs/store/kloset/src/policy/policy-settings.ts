@@ -38,7 +38,7 @@ export const DURATION_SETTINGS = {
     stricter: 'shorter',
     option: 'maxAge',
     statusHelp:
-      'fail if the newest verified backup is older than this, such as 90s, 2h or 1d (default: no limit)',
+      "fail if the newest verified backup is older than this, such as 90s, 2h or 1d (default: the policy's RPO, or 50h)",
     yaml: { section: 'cluster', name: 'rpo', formerName: 'objective', min: '1m', max: '366d' },
   },
   // A shorter interval is not stricter, because it would make a flood of snapshots look scheduled.
