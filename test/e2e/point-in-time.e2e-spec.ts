@@ -129,7 +129,7 @@ await describeWith(requireEtcd(), 'point-in-time recovery', (tools) => {
     );
   });
 
-  it('restores leases with their granted TTL, and gives an API server a short one if that is unknown', async () => {
+  it('restores leases with their granted TTL, and with the shortest one if they ended before it was recorded', async () => {
     await put('first');
     await prod.backUp();
     const unknown = [await prod.client.grantLease(500), await prod.client.grantLease(500)] as const;
@@ -143,14 +143,13 @@ await describeWith(requireEtcd(), 'point-in-time recovery', (tools) => {
 
     const file = prod.newFile();
     const { stderr } = await prod.run('restore', 'latest', '--revision', String(revision), '--output', file);
-    expect(stderr).toMatch(
-      /"\/registry\/masterleases\/10.0.0.1" \(lease \w+, 15 s\), "\/lock" \(lease \w+, 3600 s\)\. /,
-    );
+    expect(stderr).toMatch(/within seconds of its start: "\/registry\/masterleases\/10.0.0.1", "\/lock"/);
     const restored = await RestoredEtcd.fromFile(tools, file);
     try {
       const granted = async (lease: bigint): Promise<string> =>
         (await restored.client.etcd3.leaseClient.leaseTimeToLive({ ID: String(lease) })).grantedTTL;
-      expect(await Promise.all([...unknown, week].map(granted))).toEqual(['15', '3600', '604800']);
+      expect(await granted(week)).toBe('604800');
+      while ((await restored.client.range('/lock')).count > 0) await sleep(100);
     } finally {
       await restored.stop();
     }

@@ -58,7 +58,7 @@ const refuseMismatch = (expected: ExpectedPlan): Expected =>
     ? { code: 'restore.not-equal', message: expected.warnings[0]! }
     : expected;
 
-/** `recover` always bumps the revision, and ends a lease whose TTL is unknown. */
+/** `recover` and `restore --data-dir` always bump the revision, and end a lease whose TTL is unknown. */
 const adjustForRecovery = ({ bumpRevision, warnings, notes, ...expected }: ExpectedPlan): Expected => ({
   ...expected,
   bumpRevision: bumpRevision || BUMP,
@@ -148,6 +148,7 @@ await describeWith(
           planWithCommand(['restore', '--output', path.join(folder, `${request.cluster}.db`)], request),
       },
       'restore --data-dir': {
+        adjust: adjustForRecovery,
         plan: (request) =>
           planWithCommand(
             ['restore', '--data-dir', path.join(folder, request.cluster), '--etcdutl', tools.etcdutl!],

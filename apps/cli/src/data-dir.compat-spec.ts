@@ -70,16 +70,11 @@ await describeWith(
       expect(readdirSync(folder)).not.toContain('unborn');
     });
 
-    it('suggests --bump-revision 0 if the tool cannot bump, and restores with etcdctl 3.4', async () => {
-      const refused = await program.run(restore('refused', etcd34.etcdctl));
-      expect(refused).toMatchObject({
-        code: 1,
-        stderr: expect.stringContaining('pass --bump-revision 0') as string,
+    it('restores with etcdctl 3.4, which cannot bump the revision itself', async () => {
+      await expect(program.runAndParseJson(restore('done', etcd34.etcdctl))).resolves.toMatchObject({
+        etcdutl: { program: 'etcdctl', version: etcd34.version },
+        bumpRevision: 1_000_000_000,
       });
-      expect(readdirSync(folder)).not.toContain('refused');
-      await expect(
-        program.runAndParseJson(restore('done', etcd34.etcdctl, '--bump-revision', '0')),
-      ).resolves.toMatchObject({ etcdutl: { program: 'etcdctl', version: etcd34.version }, bumpRevision: 0 });
       expect(readdirSync(at('done'))).toEqual(['member']);
     });
 

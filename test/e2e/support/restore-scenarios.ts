@@ -62,7 +62,7 @@ type Arrange = (stage: Stage) => Promise<{
 
 export const BUMP = 1_000_000_000;
 export const NOT_BUMPED = 'the revision is not bumped';
-export const GUESSED_TTL = 'these keys get a default TTL: "/lock"';
+export const GUESSED_TTL = 'within seconds of its start: "/lock"';
 export const USERS_RETURN = 'authentication is enabled in this snapshot';
 export const KEYS_ONLY = 'users, roles, alarms and attached files are those of the snapshot';
 export const LATER_USER_SCENARIO = 'a revision from before a user was added';

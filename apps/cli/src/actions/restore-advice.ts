@@ -67,6 +67,7 @@ export function buildOtherMemberCommands(
       ...['--initial-cluster', formatInitialCluster(initialCluster)],
       ...['--initial-cluster-token', plan.initialClusterToken],
       ...['--bump-revision', String(plan.bumpRevision)],
+      ...(options.keepLeases === true ? ['--keep-leases'] : []),
     ]),
   }));
 }

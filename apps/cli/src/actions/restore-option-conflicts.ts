@@ -1,4 +1,5 @@
 import { checkDataDirOptions } from '@etcd-kloset/restore';
+import { readLeaseAgeFromToken } from '@etcd-kloset/restore-plan';
 import { type Invocation } from '../commands/command.ts';
 import { type restoreOptions } from '../commands/restore.ts';
 import { toFlagName } from '../options/option.ts';
@@ -42,6 +43,11 @@ export function requireValidDestinationOptions({
   }
   if (options.dataDir !== undefined) {
     checkDataDirOptions(options);
+    if (options.keepLeases === true && readLeaseAgeFromToken(options.initialClusterToken) !== undefined)
+      throw new UsageError(
+        '--keep-leases would give this member other keys than the members that were restored with this token.',
+        'Leave it out, or restore all members again with --keep-leases and a new token.',
+      );
     return;
   }
   // The bump options also apply to a snapshot file.
@@ -52,6 +58,7 @@ export function requireValidDestinationOptions({
     'initialCluster',
     'initialClusterToken',
     'initialAdvertisePeerUrls',
+    'keepLeases',
     ...(options.output === undefined ? (['bumpRevision', 'markCompacted'] as const) : []),
   ] as const;
   const strayOption = dataDirOnlyOptions.find((name) => sourceOf(name) === 'command line');

@@ -5,6 +5,7 @@ import {
   listAttachmentNotes,
   listSnapshotChunks,
   type DataDirPlan,
+  describeEndedLeases,
   describeSnapshotOrigin,
   planDataDirRestore,
   planThaw,
@@ -43,6 +44,7 @@ import {
   formatRestoredRevision,
 } from './restore-advice.ts';
 import { buildPostRetrievalRestoreArgs } from './restore-after-retrieval.ts';
+import { offerCommandWithToken, withDataDirChoices } from './restore-data-dir-choices.ts';
 import { requireValidDestinationOptions } from './restore-option-conflicts.ts';
 import {
   formatAttachmentCount,
@@ -72,12 +74,13 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     const snapshot = await restorePoint.openState();
 
     // Validate the target first, so that a mistake does not surface after hours of waiting for cold storage.
+    const withChoices = withDataDirChoices(invocation, restorePoint);
     const { output, dataDir, thawPlan: onlyPrintsThawPlan } = options;
     const fileBumpOptions = output === undefined ? undefined : chooseSnapshotFileBumpOptions(invocation);
     if (output !== undefined && onlyPrintsThawPlan !== true) await requireOutputDoesNotExist(output);
     if (fileBumpOptions?.isInFile === true) requireNotOpaqueForBump(snapshot.summary);
     if (dataDir !== undefined && onlyPrintsThawPlan !== true)
-      await planDataDirWithEtcdutlFallback(snapshot, dataDir, invocation);
+      await planDataDirWithEtcdutlFallback(snapshot, dataDir, withChoices);
     const retrievalExitCode = await thawIfNeeded(buildThawRequest(snapshot, invocation), {
       ...invocation,
       words: buildPostRetrievalRestoreArgs(invocation, snapshot),
@@ -95,11 +98,16 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
       return 0;
     }
     const restorePlan = await withDefaultMembers(
-      await planRestore(restorePoint, { ...options, ...fileBumpOptions, prefix }, signal),
+      await planRestore(restorePoint, { ...withChoices.options, ...fileBumpOptions, prefix }, signal).catch(
+        (error: unknown) => {
+          throw offerCommandWithToken(error, invocation, snapshot);
+        },
+      ),
     );
     report.note(`restore point: ${formatRestorePoint(restorePlan)}`);
     [
       ...restorePlan.notes.slice(restorePoint.notes.length),
+      ...describeEndedLeases(restorePlan.leases),
       ...listAttachmentNotes((snapshot.earlier?.attachments ?? snapshot).summary),
     ].forEach(report.note);
     restorePlan.warnings.slice(restorePoint.warnings.length).forEach(report.warn);
@@ -109,7 +117,7 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
       );
     else
       await runRecorded('data directory', () =>
-        restoreDataDirectory(restorePlan, dataDir!, store.storage.url, invocation),
+        restoreDataDirectory(restorePlan, dataDir!, store.storage.url, withChoices),
       );
     return 0;
   });

@@ -55,10 +55,13 @@ export const restoreOptions = {
   ),
   bumpRevision: valueOption(
     'N',
-    'amount to add to the revision (default: with --data-dir for Kubernetes, enough billions to exceed every stored revision; otherwise 0)',
+    'amount to add to the revision (default: with --data-dir, enough billions to exceed every stored revision; otherwise 0)',
     parseWholeNumber,
   ),
   markCompacted: flagOption('mark all earlier revisions as compacted (default: if the revision is bumped)'),
+  keepLeases: flagOption(
+    'with --data-dir: also restore the leases that would have expired since the restore point, and their keys',
+  ),
   allowIncomplete: confirmationFlag(
     'restore the remaining data of a snapshot that has permanently lost rows (see `repair`)',
   ),

@@ -1,11 +1,13 @@
 import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { type SegmentOutline } from '@etcd-kloset/kloset';
 import { createEmptyFields, parseCanonicalKeyValue, type RevisionRows } from '@etcd-kloset/mvcc';
+import { createLimiter } from '@etcd-kloset/timing';
 
 /** The follower remembers this many leases. If it forgets one, it asks etcd for the TTL again. */
 const MAX_REMEMBERED = 10_000;
 /** While this many requests are outstanding, the TTL of further leases stays unknown. */
-const MAX_OUTSTANDING = 256;
+const MAX_OUTSTANDING = 50_000;
+const REQUESTS_AT_ONCE = 256;
 
 /** A hexadecimal lease id and its granted TTL in seconds. Undefined if the lease had already ended, or etcd did not answer. */
 export type LeaseAnswer = Promise<readonly [id: string, seconds: number] | undefined>;
@@ -15,7 +17,10 @@ export class LeaseRequests {
   readonly #client: EtcdClient;
   readonly #fields = createEmptyFields();
   readonly #requestedLeaseIds = new Set<bigint>();
+  readonly #limitConcurrency = createLimiter(REQUESTS_AT_ONCE);
   #pendingRequestCount = 0;
+  /** Counts failed requests, so that the waiting ones are dropped after a failure and do not delay their segment. */
+  #failureCount = 0;
 
   constructor(client: EtcdClient) {
     this.#client = client;
@@ -41,11 +46,17 @@ export class LeaseRequests {
 
   async #fetchGrantedTtl(leaseId: bigint): LeaseAnswer {
     this.#pendingRequestCount++;
+    const failureCountAtStart = this.#failureCount;
     try {
-      const ttlSeconds = await this.#client.leaseGrantedTtl(leaseId);
+      const ttlSeconds = await this.#limitConcurrency(async () => {
+        if (this.#failureCount === failureCountAtStart) return this.#client.leaseGrantedTtl(leaseId);
+        this.#requestedLeaseIds.delete(leaseId);
+        return undefined;
+      });
       return ttlSeconds === undefined ? undefined : [leaseId.toString(16), ttlSeconds];
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
+      this.#failureCount++;
       this.#requestedLeaseIds.delete(leaseId);
       return undefined;
     } finally {

@@ -7,3 +7,5 @@ export { planRevisionBump, planUndoBump, type RevisionBumpChoices } from './plan
 export { previewRestorePoint } from './preview-restore-point.ts';
 export { type RestoreRequest, type SelectedPoint, selectRestorePoint } from './select-restore-point.ts';
 export { describeLaterCopy, withStateBeforePoint } from './state-before-point.ts';
+export { withNewClusterDefaults } from './new-cluster-choices.ts';
+export { chooseTokenAndLeaseAge, readLeaseAgeFromToken } from './member-lease-age.ts';

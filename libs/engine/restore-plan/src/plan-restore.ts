@@ -55,7 +55,7 @@ export interface RestorePlan extends Omit<SelectedPoint, 'openState'>, RevisionB
   readonly baseState: StoredState;
   /** The users that the restored cluster gets. It is set if the choices have `authentication`. */
   readonly authentication: AuthenticationPlan | undefined;
-  /** The leases that are recreated with a default TTL. */
+  /** The leases that are recreated with etcd's minimum TTL. */
   readonly guessedLeases: readonly GuessedLease[];
 }
 

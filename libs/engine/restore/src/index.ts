@@ -87,7 +87,7 @@ export {
   buildStoreAndKeyArguments,
   type StoreDescription,
 } from './instructions/command-arguments.ts';
-export { type GuessedLease, LEASE_SECONDS, buildLeaseRow } from './lease-rows.ts';
+export { ENDED_LEASE_SECONDS, type GuessedLease, LEASE_SECONDS, buildLeaseRow } from './lease-rows.ts';
 export {
   deriveSnapshotAtRevision,
   findAmbiguousLatestWarning,
@@ -164,6 +164,7 @@ export {
   computeAgeSeconds,
   formatLeasedKeys,
   type LeaseReport,
+  describeEndedLeases,
   listRevivedLeaseWarnings,
 } from './leases/lease-expiry.ts';
 export { findExpiredLeases } from './leases/snapshot-leases.ts';

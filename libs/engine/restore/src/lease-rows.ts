@@ -1,17 +1,13 @@
 import { type PlainBucketRow } from '@etcd-kloset/kloset';
 import { KeyMap } from '@etcd-kloset/mvcc';
 
-/**
- * The TTL of a recreated lease whose granted TTL is unknown. The lease must exist, because etcd never deletes a key whose lease is
- * missing. A client that still needs the key has an hour to renew the lease or to write the key again.
- */
+/** The TTL of a lease that `write-back` grants if the original TTL is unknown. */
 export const LEASE_SECONDS = 3600;
 /**
- * The lease TTL that a Kubernetes API server requests. While the leased key exists, the `kubernetes` Service sends
- * traffic to that API server's address.
+ * The TTL of a lease that had ended before etcd was asked for its TTL. The lease must exist, because etcd never deletes a key whose
+ * lease is missing. When etcd starts, it raises the TTL to its minimum, by default two seconds.
  */
-const API_SERVER_LEASE_SECONDS = 15;
-const API_SERVER_KEY = /^(?:\/[^/]+){1,4}\/(?:master|peerserver)leases\//;
+export const ENDED_LEASE_SECONDS = 1;
 
 const LEASE_BUCKET = Buffer.from('lease');
 
@@ -23,7 +19,6 @@ export function isLeaseBucket(name: Uint8Array): boolean {
 export interface GuessedLease {
   /** The lease id in hexadecimal, as `etcdctl lease` takes it. */
   readonly id: string;
-  readonly ttlSeconds: number;
   /** The keys that are attached to the lease, in Latin-1. */
   readonly keys: readonly string[];
 }
@@ -69,12 +64,8 @@ export class KeyLeases {
     for (const [leaseId, leaseIdAndKeyPairs] of keyEntriesByMissingLeaseId) {
       const keys = leaseIdAndKeyPairs.map(([, key]) => key);
       const recordedTtl = this.#recordedTtls?.get(leaseId);
-      const ttlSeconds =
-        recordedTtl ??
-        (keys.some((key) => API_SERVER_KEY.test(key)) ? API_SERVER_LEASE_SECONDS : LEASE_SECONDS);
-      if (recordedTtl === undefined)
-        guessedLeases.push({ id: leaseId.toString(16).padStart(16, '0'), ttlSeconds, keys });
-      rows.push(buildLeaseRow(leaseId, ttlSeconds));
+      if (recordedTtl === undefined) guessedLeases.push({ id: leaseId.toString(16).padStart(16, '0'), keys });
+      rows.push(buildLeaseRow(leaseId, recordedTtl ?? ENDED_LEASE_SECONDS));
     }
     return {
       rows: rows.sort((a, b) => Buffer.compare(a.key, b.key)),

@@ -67,28 +67,20 @@ export function listRestorePointNotes({
 const MAX_KEYS_NAMED = 5;
 
 /**
- * Formats a warning that lists the keys whose lease got a default TTL. Kubernetes events come last, so that other keys,
+ * Formats a warning that lists the keys whose lease got etcd's minimum TTL. Kubernetes events come last, so that other keys,
  * such as locks, are shown.
  */
 export function formatLeaseWarning(leases: readonly GuessedLease[]): string {
-  const leasedKeys = leases.flatMap(({ id, ttlSeconds, keys }) =>
-    keys.map((key) => ({ id, ttlSeconds, key })),
-  );
+  const leasedKeys = leases.flatMap(({ keys }) => keys);
   const shownKeyDescriptions = leasedKeys
-    .sort((a, b) => Number(a.key.includes('/events/')) - Number(b.key.includes('/events/')))
+    .sort((a, b) => Number(a.includes('/events/')) - Number(b.includes('/events/')))
     .slice(0, MAX_KEYS_NAMED)
-    .map(
-      ({ id, ttlSeconds, key }) =>
-        `${JSON.stringify(Buffer.from(key, 'latin1').toString())} (lease ${id}, ${ttlSeconds} s)`,
-    );
+    .map((key) => JSON.stringify(Buffer.from(key, 'latin1').toString()));
   const remainderText =
     leasedKeys.length > shownKeyDescriptions.length
       ? ` and ${leasedKeys.length - shownKeyDescriptions.length} more`
       : '';
-  return (
-    `the original TTL of ${leases.length === 1 ? '1 lease' : `${leases.length} leases`} is unknown, so these keys get a default TTL: ${shownKeyDescriptions.join(', ')}${remainderText}. ` +
-    'etcd deletes them after that time unless a client renews the lease. To release a lock earlier, run `etcdctl lease revoke ID`'
-  );
+  return `the original TTL of ${leases.length === 1 ? '1 lease' : `${leases.length} leases`} is unknown, so etcd deletes these keys within seconds of its start: ${shownKeyDescriptions.join(', ')}${remainderText}`;
 }
 
 /**

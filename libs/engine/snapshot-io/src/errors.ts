@@ -59,7 +59,7 @@ export type SnapshotOperationErrorCode =
   | 'restore.no-etcdutl'
   /** The etcdutl program failed. */
   | 'restore.etcdutl-failed'
-  /** The etcdutl program is older than the snapshot, or cannot bump the revision. */
+  /** The etcdutl program is older than the snapshot. */
   | 'restore.etcdutl-too-old'
   /** The member's name, its peer URLs or the initial cluster are not valid. */
   | 'restore.bad-member'

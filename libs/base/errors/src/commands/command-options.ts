@@ -90,7 +90,7 @@ export interface CommandOptions {
     & Values<'sshProgram' | 'recoveryPlan' | 'name' | 'initialCluster' | 'initialAdvertisePeerUrls' | 'revision' | 'time' | 'bumpRevision' | 'checkTimeout' | 'distribution' | 'member' | 'dataDir' | 'walDir' | 'etcdutl' | 'hostRoot' | 'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'asOf' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'apiServers' | 'rejoin' | 'keyFile' | 'passphraseFile'>;
   'restore':
-    & Flags<'allowRetiredKeys' | 'prefix' | 'markCompacted' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
+    & Flags<'allowRetiredKeys' | 'prefix' | 'markCompacted' | 'keepLeases' | 'allowIncomplete' | 'cache' | 'thawPlan' | 'thawWait' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'api' | 'apiKeyFile' | 'cluster' | 'asOf' | 'revision' | 'time' | 'output' | 'dataDir' | 'walDir' | 'attachments' | 'name' | 'initialCluster' | 'initialClusterToken' | 'initialAdvertisePeerUrls' | 'bumpRevision' | 'etcdutl' | 'cacheDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'confirm':

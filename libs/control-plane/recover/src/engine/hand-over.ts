@@ -5,6 +5,7 @@ import { formatBytes, formatCountWithNoun, formatShellCommand, suggestCommand } 
 import { DISTRIBUTIONS, type Handover, resolveHostPath } from '@etcd-kloset/hosts';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
+  describeEndedLeases,
   readAttachments,
   removeTree,
   requireNotOpaqueForBump,
@@ -18,7 +19,6 @@ import { RecoverError } from '../errors.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { checkEncryption } from './check-encryption.ts';
 import { type Host } from './hosts.ts';
-import { describeEndedLeases } from './leases.ts';
 import { confirmPlan, formatPhases, type Phase, runPhases } from './phases.ts';
 import { type RequestedSource } from './plan-recovery.ts';
 import { planRestoreForRecovery } from './restore-point.ts';

@@ -1,11 +1,5 @@
 /* What the plans of `recover` say about leases. */
-import {
-  formatLeasedKeys,
-  type LeaseReport,
-  listRevivedLeaseWarnings,
-  computeAgeSeconds,
-} from '@etcd-kloset/restore';
-import { formatDuration } from '@etcd-kloset/timing';
+import { describeEndedLeases, listRevivedLeaseWarnings, computeAgeSeconds } from '@etcd-kloset/restore';
 import { type MemberLeaseRequest } from '../host/member-leases.ts';
 import { type MemberHost } from './inspect-members.ts';
 import { type Participant } from './participants.ts';
@@ -14,17 +8,6 @@ import { type Session } from './session.ts';
 export interface LeaseNotices {
   readonly lines: readonly string[];
   readonly warnings: readonly string[];
-}
-
-export function describeEndedLeases(report: LeaseReport | undefined): string[] {
-  if (report === undefined) return [];
-  const { expiredOfApplications: expired, unexpired } = report;
-  return [
-    expired.count > 0 &&
-      `Leases that would have expired by now are ended, which removes ${formatLeasedKeys(expired)}. To keep them, begin with --keep-leases.`,
-    unexpired.count > 0 &&
-      `The leases of ${formatLeasedKeys(unexpired)} cannot have expired yet, so they are restored. If one is a lock that has moved to another client, run this command when the restore point is ${formatDuration(unexpired.maxTtlSeconds * 1000)} old.`,
-  ].filter((line) => line !== false);
 }
 
 /** Describes the leases of data that is restored from a host instead of the store. */

@@ -13,7 +13,7 @@ import {
   streamOpenedSnapshot,
   withPlaintextFolder,
 } from '@etcd-kloset/restore';
-import { planRevisionBump, planLeases } from '@etcd-kloset/restore-plan';
+import { planRevisionBump, planLeases, withNewClusterDefaults } from '@etcd-kloset/restore-plan';
 import { type MemberCopy } from '../host/copy-member.ts';
 import { type Journal, type NewClusterOptions, parseJournalPlan } from '../host/journal.ts';
 import { createRecoveryPlan, serializePlan, type RecoveryPlan } from '../recovery-plan.ts';
@@ -21,7 +21,7 @@ import { runOnAll } from '../run-on-all.ts';
 import { type Destination, receiveFile, sendFile } from '../ssh/transfer.ts';
 import { chooseSourceMember } from './choose-source-member.ts';
 import { type Participant, updateJournals } from './participants.ts';
-import { openRestorePointOfPlan, getFixedChoices, withDefaultBump } from './restore-point.ts';
+import { openRestorePointOfPlan, getFixedChoices } from './restore-point.ts';
 import { type Session } from './session.ts';
 
 /**
@@ -200,7 +200,7 @@ async function importMemberCopyAndBuildPlan(
   const snapshot = await openSnapshot(id, cluster, report.warn);
   const { bumpRevision, warnings } = await planRevisionBump(
     snapshot,
-    withDefaultBump({ seenRevision: highestRevision, bumpRevision: choices.bumpRevision }),
+    withNewClusterDefaults({ seenRevision: highestRevision, bumpRevision: choices.bumpRevision }),
     signal,
   );
   warnings.forEach(report.warn);

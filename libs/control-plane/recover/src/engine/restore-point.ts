@@ -12,6 +12,7 @@ import {
   type SelectedPoint,
   selectRestorePoint,
   type LeaseChoices,
+  withNewClusterDefaults,
 } from '@etcd-kloset/restore-plan';
 import { RecoverError } from '../errors.ts';
 import { type RecoveryPlan } from '../recovery-plan.ts';
@@ -127,11 +128,6 @@ export async function openLastGoodSnapshot({
   }
 }
 
-/** A recovery bumps the revision of every cluster, unless `--bump-revision` sets another amount. */
-export function withDefaultBump<Choices extends RevisionBumpChoices>(choices: Choices): Choices {
-  return choices.bumpRevision === undefined ? { ...choices, markCompacted: true } : choices;
-}
-
 /** Returns the choices that give a host the same data as the other hosts of a recovery. */
 export function getFixedChoices({
   bumpRevision,
@@ -155,7 +151,7 @@ export async function planRestoreForRecovery(
   );
   const restorePlan = await planRestore(
     { ...point, warnings: [...point.warnings, ...coldStorageWarnings] },
-    { endsLeases: session.options.keepLeases !== true, ...withDefaultBump(choices) },
+    withNewClusterDefaults(choices, session.options.keepLeases),
     signal,
   );
   if (restorePlan.bumpRevision > 0 || choices.isBumpFixed === true) return restorePlan;

@@ -1,6 +1,6 @@
 /* Shows the plan of a recovery, runs it after confirmation, and reports the result. */
 import { describeError, formatCount, formatNameList, formatCountWithNoun } from '@etcd-kloset/errors';
-import { type KnownMember } from '@etcd-kloset/restore';
+import { describeEndedLeases, type KnownMember } from '@etcd-kloset/restore';
 import { type Check, formatChecks, hasFailed } from '../check-result.ts';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { getRecoveryFolderNames } from '../host/member-folders.ts';
@@ -14,7 +14,6 @@ import { checkEncryptionOfRecovery } from './check-encryption.ts';
 import { listExcludedMembers, mayHaveOldData, requireExcludedMembersStopped } from './choose-members.ts';
 import { suggestRecoverForSameHosts } from './commands.ts';
 import { planDependentUnits } from './dependent-units.ts';
-import { describeEndedLeases } from './leases.ts';
 import {
   getNewClusterTitleAndMembers,
   describeUnmanagedClients,

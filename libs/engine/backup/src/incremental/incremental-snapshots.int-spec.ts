@@ -10,6 +10,8 @@ import {
   type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { describeWith, EtcdCluster, type EtcdClient, requireEtcd, RestoredEtcd } from '@etcd-kloset/testing';
+import { connectEtcd, type EtcdClient as ProductClient } from '@etcd-kloset/etcd';
+import { jest } from '@jest/globals';
 import { followCluster } from '@etcd-kloset/change-log';
 import { WorkerThreads } from '@etcd-kloset/snapshot-io';
 import {
@@ -118,6 +120,27 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
     expect(earlier.summary.rows.total).toBe(full.rows.total);
     const { problems } = await checkStore(test.cluster.store, { ring: test.ring, readData: true });
     expect(problems).toEqual([]);
+  });
+
+  it('gives the shortest TTL to a lease that ends while it is taken', async () => {
+    await backUpFull();
+    const lease = await client.grantLease(500);
+    await client.put('/lock', 'held', lease);
+    const connection = await connectEtcd({ endpoints: etcd.endpoints });
+    connection.close();
+    const prototype = Object.getPrototypeOf(connection) as Pick<ProductClient, 'leaseGrantedTtl'>;
+    const { leaseGrantedTtl } = prototype;
+    const spy = jest.spyOn(prototype, 'leaseGrantedTtl').mockImplementation(async function (
+      this: ProductClient,
+      id,
+    ) {
+      await client.revokeLease(lease);
+      return leaseGrantedTtl.call(this, id);
+    });
+    const incremental = await backUp().finally(() => spy.mockRestore());
+    expect(incremental.basis?.full).toBeDefined();
+    const opened = await openSnapshot(test.cluster.store, test.ring, incremental.id);
+    expect((await readStoredLeaseTtls(opened)).get(lease)).toBe(1);
   });
 
   it('is possible after each restore with a revision bump, before and after a compaction', async () => {

@@ -16,7 +16,7 @@ import {
   listKubernetesKeyPrefixes,
   timeStage,
 } from '@etcd-kloset/snapshot-io';
-import { LEASE_SECONDS } from '@etcd-kloset/restore';
+import { ENDED_LEASE_SECONDS } from '@etcd-kloset/restore';
 import { describeSourceCluster } from '../1-take/describe-source.ts';
 import { chooseSpoolFolder } from '../1-take/spool-file.ts';
 import { findV2Data } from '../1-take/source-warnings.ts';
@@ -344,8 +344,8 @@ async function readLeaseTtls(
   requireLeaseCountWithinLimit(leases.size);
   const ttlByLease = new Map<bigint, number>();
   await forEachConcurrently([...leases], { atOnce: LEASES_AT_ONCE }, async (id) => {
-    // Use a fallback TTL for a lease that has just expired, because it may still have keys in the snapshot.
-    ttlByLease.set(id, (await client.leaseGrantedTtl(id)) ?? LEASE_SECONDS);
+    // A lease that has just ended may still have keys in the snapshot.
+    ttlByLease.set(id, (await client.leaseGrantedTtl(id)) ?? ENDED_LEASE_SECONDS);
   });
   return ttlByLease;
 }

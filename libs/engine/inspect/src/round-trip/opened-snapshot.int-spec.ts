@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connectEtcd } from '@etcd-kloset/etcd';
 import { type SegmentDescription, putSegment } from '@etcd-kloset/kloset';
 import { hashKV, RowLog, RowRuns, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
@@ -154,7 +155,7 @@ for (const version of testedEtcdVersions()) {
       });
     });
 
-    it('recreates the leases that keys had then, with a default TTL of an hour', async () => {
+    it("recreates the leases that keys had then, with etcd's minimum TTL if they have ended", async () => {
       const warnings: string[] = [];
       const restorePoint = await deriveSnapshotAtRevision(snapshot, withLeases);
       const restored = await restoreToFile(restorePoint, path.join(scratch.folder, 'leased.db'), {
@@ -172,18 +173,20 @@ for (const version of testedEtcdVersions()) {
           );
           return output.replace(/^lease \d+ |, remaining\(\d+s\)/g, '').trim();
         };
-        expect(await Promise.all([REVOKED, LEFT, KEPT, BEFORE].map(describeLease))).toEqual([
-          'granted with TTL(3600s), attached keys([/leased/revoked])',
-          'granted with TTL(3600s), attached keys([/leased/moved])',
+        const countKeys = async (key: string): Promise<number> => (await etcd.client.range(key)).count;
+        for (const key of ['/leased/revoked', '/leased/moved'])
+          while ((await countKeys(key)) > 0) await sleep(100);
+        expect(await Promise.all([KEPT, BEFORE].map(describeLease))).toEqual([
           'granted with TTL(36000s), attached keys([/leased/kept])',
           'already expired',
         ]);
         expect(warnings).toEqual([
           expect.stringMatching(
-            /^the original TTL of \d+ leases is unknown, so these keys get a default TTL: "/,
+            /^the original TTL of \d+ leases is unknown, so etcd deletes these keys within seconds of its start: "/,
           ),
         ]);
-        expect((await etcd.client.status()).revision).toBe(BigInt(withLeases + 1_000_000));
+        // Each of the two ended leases has added a revision.
+        expect((await etcd.client.status()).revision).toBe(BigInt(withLeases + 1_000_000 + 2));
       } finally {
         await etcd.stop();
       }

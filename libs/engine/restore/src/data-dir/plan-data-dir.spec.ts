@@ -68,7 +68,7 @@ describe('the notices before a data directory is created', () => {
     expect(collectNotices(summaryWith('3.4.27'), {}, tool).notes).toMatch(
       /upgrade to etcd 3\.6, run 3\.5\.26 or later/,
     );
-    expect(collectNotices(summaryWith('3.5.16')).notes).toBe('');
+    expect(collectNotices(summaryWith('3.5.16'), { bumpRevision: 5 }).notes).toBe('');
   });
 });
 

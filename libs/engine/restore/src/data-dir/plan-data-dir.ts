@@ -6,7 +6,7 @@ import {
   parseInitialCluster,
   parsePeerUrls,
 } from './initial-cluster.ts';
-import { computeSafeBump, KUBERNETES_BUMP } from '../compute-revision-bump.ts';
+import { computeSafeBump } from '../compute-revision-bump.ts';
 import { resolveTargetFolder, type TargetFolder, resolveWalFolder, type WalFolder } from './target-folder.ts';
 import {
   compareMinors,
@@ -28,8 +28,9 @@ export interface DataDirOptions {
   readonly name?: string | undefined;
   /** `m1=http://…:2380,m2=…`. Default: only this member. */
   readonly initialCluster?: string | undefined;
-  /** Must be the same for all members. Default: a new one from `newClusterToken`. */
+  /** Must be the same for all members. Default: `generatedToken`, or else a new one from `newClusterToken`. */
   readonly initialClusterToken?: string | undefined;
+  readonly generatedToken?: string | undefined;
   /** Default: the URLs of `name` in `initialCluster`, or else in the snapshot. */
   readonly initialAdvertisePeerUrls?: string | undefined;
   /** 0 disables the bump. Default: `computeSafeBump` for a Kubernetes snapshot, and no bump otherwise. */
@@ -84,12 +85,10 @@ export async function planDataDirRestore(
   options: DataDirOptions,
 ): Promise<DataDirPlan> {
   const etcdutlSettings = resolveRestoreOptions({ summary }, options);
-  const { bumpRevision } = etcdutlSettings;
   const version = options.clusterVersion ?? summary.etcd.version ?? summary.etcd.storageVersion;
   const etcdutl = options.etcdutl ?? (await findReleasePrograms(version)).etcdutl;
   const { dataDir, walDir, tool } = await findFoldersAndTool({ ...options, etcdutl });
   requireCompatibleTool(summary, options.clusterVersion, tool);
-  if (bumpRevision > 0 && !tool.canBumpRevision) throw cannotBumpError(tool, isKubernetesSnapshot(summary));
   return {
     dataDir,
     walDir,
@@ -147,27 +146,6 @@ export function requireCompatibleTool(
   );
 }
 
-function cannotBumpError(
-  { program, version, path: toolPath }: RestoreTool,
-  isKubernetes: boolean,
-): SnapshotOperationError {
-  const consequence = isKubernetes
-    ? ' Without a bump, Kubernetes clients would see the revision go backwards and keep using stale caches.'
-    : '';
-  return new SnapshotOperationError(
-    'restore.etcdutl-too-old',
-    `${program} ${version} (${toolPath}) cannot bump the revision.${consequence}`,
-    {
-      advice:
-        'Use etcdutl 3.5.10 or later (etcdctl 3.4.27 or later for etcd 3.4). To restore without a bump, pass --bump-revision 0; ' +
-        (isKubernetes
-          ? 'then restart every component that talks to the API server: controllers, schedulers, kubelets, operators.'
-          : 'then restart every client that watches.'),
-      context: { version },
-    },
-  );
-}
-
 /**
  * The settings that are passed to etcdutl. Its defaults are made explicit wherever they would contradict an
  * option.
@@ -184,7 +162,7 @@ export function resolveRestoreOptions(
 ): RestoreChoices {
   return {
     ...resolveMemberAndInitialCluster(options, findRecordedMember(summary, options)),
-    initialClusterToken: options.initialClusterToken ?? newClusterToken(summary.id),
+    initialClusterToken: options.initialClusterToken ?? options.generatedToken ?? newClusterToken(summary.id),
     bumpRevision: resolveRevisionBump(summary, options),
   };
 }
@@ -283,11 +261,10 @@ export function collectDataDirNotices(
       ...listSingleMemberWarnings(summary, options),
       ...listUnknownPeerUrlWarnings(summary, options),
       ...listGeneratedTokenWarnings(options, choices),
-      ...listMissingBumpWarnings(summary, options),
       ...listToolTooOldWarnings(summary, tool),
     ],
     notes: [
-      ...listBumpNotes(summary, options, choices.bumpRevision),
+      ...listBumpNotes(options, choices.bumpRevision),
       ...listToolNewerThanSnapshotNotes(summary, tool),
       ...listEtcdctl34StaleMemberNotes(tool),
     ],
@@ -310,33 +287,15 @@ function listGeneratedTokenWarnings(
   ];
 }
 
-/**
- * Warns if no bump option is given for an opaque snapshot. The snapshot does not reveal whether it is from Kubernetes,
- * so a missing bump would otherwise go unnoticed.
- */
-function listMissingBumpWarnings(
-  { encoding, kubernetes }: Summary,
-  { bumpRevision, markCompacted }: Omit<DataDirOptions, 'dataDir'>,
-): string[] {
-  if (encoding !== 'opaque' || kubernetes !== undefined) return [];
-  if (bumpRevision !== undefined || markCompacted !== undefined) return [];
-  return [
-    'this is an opaque snapshot, so it is unknown whether it is from a Kubernetes cluster. If it is, restore it with ' +
-      `--bump-revision ${KUBERNETES_BUMP}`,
-  ];
-}
-
-function listBumpNotes(summary: Summary, options: Omit<DataDirOptions, 'dataDir'>, bump: number): string[] {
-  const isBumpOptionGiven = options.bumpRevision !== undefined || options.markCompacted !== undefined;
-  if (isKubernetesSnapshot(summary) && bump === 0) {
+function listBumpNotes(options: Omit<DataDirOptions, 'dataDir'>, bump: number): string[] {
+  if (bump === 0)
     return [
-      'the revision is not bumped, as requested: restart every client of the API server, or it will keep using its stale cache',
+      'the revision is not bumped, as requested: restart every client that watches, or it will keep using its stale cache',
     ];
-  }
-  if (!isKubernetesSnapshot(summary) || isBumpOptionGiven) return [];
+  if (options.bumpRevision !== undefined) return [];
   return [
-    `this is a Kubernetes cluster: its revision goes up by ${bump.toLocaleString('en')} and all earlier revisions are marked compacted, ` +
-      'so that controllers and kubelets list everything again (--bump-revision 0 disables this)',
+    `the revision goes up by ${bump.toLocaleString('en')} and all earlier revisions are marked compacted, ` +
+      'so that clients that watch read everything again (--bump-revision 0 disables this)',
     'a restore creates a new cluster. To replace one member of a running cluster, use `etcdctl member remove`, ' +
       '`etcdctl member add` and an empty data directory instead',
   ];

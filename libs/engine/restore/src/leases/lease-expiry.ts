@@ -5,6 +5,7 @@
 import { formatCount, formatCountWithNoun } from '@etcd-kloset/errors';
 import { type PlainBucketRow } from '@etcd-kloset/kloset';
 import { KeyMap } from '@etcd-kloset/mvcc';
+import { formatDuration } from '@etcd-kloset/timing';
 import { decodeLeaseId, decodeLeaseTtl, type GuessedLease } from '../lease-rows.ts';
 
 const MAX_KEYS_NAMED = 10;
@@ -95,11 +96,22 @@ export function formatLeasedKeys({ count, names }: LeasedKeys): string {
   return `${formatCountWithNoun(count, 'key')} (${names.map((name) => JSON.stringify(name)).join(', ')}${remainder})`;
 }
 
+export function describeEndedLeases(report: LeaseReport | undefined): string[] {
+  if (report === undefined) return [];
+  const { expiredOfApplications: expired, unexpired } = report;
+  return [
+    expired.count > 0 &&
+      `Leases that would have expired by now are ended, which removes ${formatLeasedKeys(expired)}. To keep them, begin with --keep-leases.`,
+    unexpired.count > 0 &&
+      `The leases of ${formatLeasedKeys(unexpired)} cannot have expired yet, so they are restored. If one is a lock that has moved to another client, run this command when the restore point is ${formatDuration(unexpired.maxTtlSeconds * 1000)} old.`,
+  ].filter((line) => line !== false);
+}
+
 /** Warns about expired leases that are restored nevertheless. */
 export function listRevivedLeaseWarnings(report: LeaseReport | undefined): string[] {
   if (report === undefined || report.expired.count === 0) return [];
   return [
     `the leases of ${formatLeasedKeys(report.expired)} would have expired by now, but etcd gives them their full TTL again, so an old lock or leader can return. ` +
-      '`recover` ends such leases by default. Otherwise, keep the clients stopped until these keys have expired or you have deleted them',
+      '`recover` and `restore --data-dir` end such leases. Otherwise, keep the clients stopped until these keys have expired or you have deleted them',
   ];
 }
