@@ -125,8 +125,7 @@ config:
 writerKey:
   # writer.key, from `etcd-kloset keys writer`.
   existingSecret: etcd-kloset-writer-key
-# Set this as `maintenanceKey`, which overrides the default under its former name.
-keeperKey:
+maintenanceKey:
   # keeper.key, from `etcd-kloset keys maintenance`. Used by the maintenance worker.
   existingSecret: etcd-kloset-keeper-key
 ownerKey:
@@ -304,8 +303,7 @@ storageWriter:
 
 # The maintenance worker applies retention, prunes and checks stores.
 # Without `setup`, also set config.stores.NAME.maintenanceKeyFile: /etc/etcd-kloset/keeper/keeper.key
-# Set these values under `maintenance`, such as maintenance.enabled. They override the defaults under its former name.
-storeKeeper:
+maintenance:
   # Default: true with `setup`, otherwise false.
   # enabled: true
 

@@ -74,7 +74,7 @@ async function bench(): Promise<void> {
   const { token, hash } = newApiKey();
   const clusters = names.map((name, at) => [
     name,
-    { store: 'main', endpoints: ['127.0.0.1:1'], objective: '2h', labels: { team: `team-${at % 20}` } },
+    { store: 'main', endpoints: ['127.0.0.1:1'], rpo: '2h', labels: { team: `team-${at % 20}` } },
   ]);
   const config = path.join(folder, 'etcd-kloset.yaml');
   writeFileSync(

@@ -37,7 +37,7 @@ const PROFILES: Readonly<Record<string, Partial<Record<ProgramName, string>>>> =
     'chunk-worker': 'chunkWorker',
     'storage-writer': 'storageWriter',
     follower: 'follower',
-    'store-keeper': 'storeKeeper',
+    'store-keeper': 'maintenance',
     'drill-worker': 'drillWorker',
   },
 };
@@ -123,7 +123,7 @@ async function measureProfile(profile: string, writeForAnHour: () => Promise<num
 
 /** Creates a store on S3 that is replicated to a second one, and a cluster with continuous backup. */
 async function startSystem(profile: string): Promise<TestSystem> {
-  const keeperKeyFile = '${KEEPER_KEY}';
+  const maintenanceKeyFile = '${KEEPER_KEY}';
   // Nothing runs by schedule, and a check reads all data.
   const maintenance = { paused: true, checkWithin: '1d' };
   const system = await TestSystem.start({
@@ -134,7 +134,7 @@ async function startSystem(profile: string): Promise<TestSystem> {
     places: {
       main: {
         url: s3.url(profile, 'straight'),
-        configuration: { keeperKeyFile, maintenance, replicateTo: ['copy'] },
+        configuration: { maintenanceKeyFile, maintenance, replicateTo: ['copy'] },
       },
       copy: { url: s3.url(`${profile}-copy`, 'straight'), like: 'main', configuration: { maintenance } },
     },

@@ -33,7 +33,7 @@ const OUTAGES: readonly Outage[] = [
 /** Starts the services with clusters that are all due every 20 minutes, and waits for their first backups. */
 async function startFleet(site: Installation): Promise<void> {
   await site.start();
-  const settings = { schedule: { cron: '*/20 * * * *' }, objective: `${RPO_MINUTES}m` };
+  const settings = { schedule: { cron: '*/20 * * * *' }, rpo: `${RPO_MINUTES}m` };
   site.configure((configuration) => {
     const cluster = { ...configuration.clusters['prod']!, ...settings };
     configuration.clusters = Object.fromEntries(NAMES.map((name) => [name, structuredClone(cluster)]));

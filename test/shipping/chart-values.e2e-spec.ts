@@ -71,38 +71,38 @@ await describeWith(provideTool('helm'), 'the chart', ({ programs }) => {
     expect(listImages(await render({ image: { name }, redis: { enabled: false } }))).toEqual(new Set([name]));
   });
 
-  it('renders the same objects for `maintenance` and `maintenanceKey` as for their former names', async () => {
+  it('applies `maintenance` and `maintenanceKey` to the maintenance worker', async () => {
     const worker = { replicaCount: 0, spoolSize: '7Gi', resources: { limits: null } };
     const key = { existingSecret: 'my-key' };
     const objects = await render({ maintenance: worker, maintenanceKey: key });
-    expect(objects).toEqual(await render({ storeKeeper: worker, keeperKey: key }));
     const { volumes, containers } = findPod(objects, 'store-keeper');
     expect(volumes).toContainEqual({ name: 'spool', emptyDir: { sizeLimit: '7Gi' } });
     expect(JSON.stringify(volumes)).toContain('"secretName":"my-key"');
     expect(Object.keys(containers[0]!.resources!)).toEqual(['requests']);
   });
 
-  it('lets `maintenance` override `storeKeeper` key by key', async () => {
-    const storeKeeper = { enabled: true, spoolSize: '7Gi', priorityClassName: 'low' };
-    const pod = findPod(await render({ storeKeeper, maintenance: { spoolSize: '9Gi' } }), 'store-keeper');
-    expect(pod).toMatchObject({ priorityClassName: 'low' });
-    expect(pod.volumes).toContainEqual({ name: 'spool', emptyDir: { sizeLimit: '9Gi' } });
-    const objects = await render({ storeKeeper, maintenance: { enabled: false } });
+  it('omits the maintenance worker on request', async () => {
+    const objects = await render({ maintenance: { enabled: false } });
     expect(objects.filter(({ metadata }) => metadata.name.endsWith('store-keeper'))).toEqual([]);
   });
 
-  it('rejects an unknown key under `maintenance`', async () => {
-    await expect(render({ maintenance: { replicas: 2 } })).rejects.toThrow('replicas');
+  it.each<[string, object]>([
+    ['replicas', { maintenance: { replicas: 2 } }],
+    ['storeKeeper', { storeKeeper: { enabled: false } }],
+    ['keeperKey', { keeperKey: { existingSecret: 'my-key' } }],
+    ['objective', { kubeadm: { cluster: { objective: '2h' } } }],
+    ['keeperKeyFile', { config: { stores: { main: { keeperKeyFile: '/my.key' } } } }],
+    ['keepFollowed', { config: { stores: { main: { maintenance: { keepFollowed: '30d' } } } } }],
+    ['keeper', { config: { workers: { keeper: { stores: ['main'] } } } }],
+  ])('rejects the unknown key %s', async (key, values) => {
+    await expect(render(values)).rejects.toThrow(new RegExp(`additional propert\\w+ '?${key}'? `, 'i'));
   });
 
-  it.each(['maintenanceKeyFile', 'keeperKeyFile'])(
-    'adds no default key file to a store with %s',
-    async (key) => {
-      const objects = await render({ config: { stores: { main: { [key]: '/my.key' } } } });
-      const files = objects.flatMap(({ data }) => data?.['etcd-kloset.yaml'] ?? []).join('');
-      expect(files.match(/(maintenance|keeper)KeyFile: .*/g)).toEqual([`${key}: /my.key`]);
-    },
-  );
+  it('adds no default key file to a store that has one', async () => {
+    const objects = await render({ config: { stores: { main: { maintenanceKeyFile: '/my.key' } } } });
+    const files = objects.flatMap(({ data }) => data?.['etcd-kloset.yaml'] ?? []).join('');
+    expect(files.match(/maintenanceKeyFile: .*/g)).toEqual(['maintenanceKeyFile: /my.key']);
+  });
 
   it('makes the Service dual-stack on request', async () => {
     const objects = await render({ service: { ipFamilyPolicy: 'PreferDualStack' } });

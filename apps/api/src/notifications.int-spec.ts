@@ -34,7 +34,7 @@ await describeWith(requireRedis(), 'notification channels', (program) => {
     const cluster = (team: string) => ({
       store: 'main',
       endpoints: [origin],
-      objective: '1h',
+      rpo: '1h',
       labels: { team },
     });
     const hook = (name: string, team?: string) => ({

@@ -53,7 +53,7 @@ await describeWith(tools, 'snapshots over the API', ([program, etcdTools]) => {
       if (count < 2) ids.push(await store.backUp('prod', etcd.endpoints));
     }
     lockedId = await locked.backUp('prod', etcd.endpoints);
-    const at = { endpoints: [...etcd.endpoints], objective: '1h' };
+    const at = { endpoints: [...etcd.endpoints], rpo: '1h' };
     start = (main = store, more = {}) =>
       startTestApi({
         redisUrl: redis.url,

@@ -49,6 +49,18 @@ it('the environment cannot confirm a risky action', async () => {
   expect((await parse('write-back latest k', environment))['deleteExtra']).toBeUndefined();
 });
 
+it.each([
+  ['prune', 'ETCD_KLOSET_KEEP_FOLLOWED', 'ETCD_KLOSET_KEEP_CHANGE_LOG'],
+  ['status', 'ETCD_KLOSET_MAX_BEHIND', 'ETCD_KLOSET_MAX_LAG'],
+  ['forget', 'ETCD_KLOSET_EVERY', 'ETCD_KLOSET_BACKUP_INTERVAL'],
+])('%s refuses the removed variable %s, unless %s overrides it', async (command, removed, current) => {
+  await expect(parse(command, { [removed]: '2d' })).rejects.toMatchObject({
+    advice: `Rename it to ${current}.`,
+  });
+  await expect(parse(command, { [removed]: '2d', [current]: '2d' })).resolves.toBeDefined();
+  await expect(parse('snapshots', { [removed]: '2d' })).resolves.toBeDefined();
+});
+
 it('an option that is derived from --key-file has neither a flag nor a variable', async () => {
   await expect(parse('prune --keeper-key-file k')).rejects.toThrow('unknown option');
   const environment = { ETCD_KLOSET_KEEPER_KEY_FILE: 'k', ETCD_KLOSET_WRITER_KEY_FILE: 'w' };

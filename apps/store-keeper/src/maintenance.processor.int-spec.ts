@@ -316,7 +316,7 @@ await describeWith(requireRedis(), 'the maintenance worker', (program) => {
     expect((await pruned()).prune).toMatchObject({ freed: { objects: 0 }, stopped: [] });
     expect(await listSegments(cluster)).toHaveLength(1);
     await afterRun();
-    await start({ maintenance: { keepFollowed: '0s' } });
+    await start({ maintenance: { recoveryWindow: '0s' } });
     expect((await pruned()).prune).toMatchObject({ freed: { objects: 1 }, stopped: [] });
     expect(await listSegments(cluster)).toEqual([]);
   });

@@ -8,11 +8,6 @@ so every template includes this first. Including it again changes nothing.
 {{- range list "setup" "allInOne" "kubeadm" "webhookSecrets" "proxy" "trustedCA" "httpRoute" }}
 {{- if not (hasKey $values .) }}{{ $_ := set $values . dict }}{{ end }}
 {{- end }}
-{{- /* The defaults are under the former names, where `helm upgrade --reuse-values` finds them too. */}}
-{{- range $name, $formerName := dict "maintenance" "storeKeeper" "maintenanceKey" "keeperKey" }}
-{{- include "etcd-kloset.override" (list (get $values $formerName) (get $values $name | default dict)) }}
-{{- $_ := set $values $name (get $values $formerName) }}
-{{- end }}
 {{- include "etcd-kloset.setDefault" (list $values.controller "restores" dict) }}
 {{- include "etcd-kloset.splitImageName" . }}
 {{- include "etcd-kloset.setDefault" (list $values "terminationGracePeriodSeconds" (max 60 (add (include "etcd-kloset.shutdownSeconds" .) 10))) }}
@@ -39,10 +34,7 @@ so every template includes this first. Including it again changes nothing.
 {{- include "etcd-kloset.setDefault" (list $config.definitions "publicKeyFile" "/etc/etcd-kloset/definitions/signing.key.pub") }}
 {{- with get $config.stores $values.setup.store }}
 {{- include "etcd-kloset.setDefault" (list . "writerKeyFile" "/etc/etcd-kloset/keys/writer.key") }}
-{{- /* The default uses the former name of maintenanceKeyFile, which an older image accepts too. */}}
-{{- if not (hasKey . "maintenanceKeyFile") }}
-{{- include "etcd-kloset.setDefault" (list . "keeperKeyFile" "/etc/etcd-kloset/keeper/keeper.key") }}
-{{- end }}
+{{- include "etcd-kloset.setDefault" (list . "maintenanceKeyFile" "/etc/etcd-kloset/keeper/keeper.key") }}
 {{- if or $values.drillWorker.enabled $values.ownerKey.mountInApi }}
 {{- include "etcd-kloset.setDefault" (list . "identityFile" "/etc/etcd-kloset/owner/identity.txt") }}
 {{- end }}
@@ -53,9 +45,7 @@ so every template includes this first. Including it again changes nothing.
 {{- end }}
 {{- if $values.kubeadm.enabled }}
 {{- include "etcd-kloset.setDefault" (list $config "clusters" dict) }}
-{{- /* `objective` is the former name of `rpo`, and replaces the chart's default. */}}
-{{- $cluster := hasKey $values.kubeadm.cluster "objective" | ternary (omit $values.kubeadm.cluster "rpo") $values.kubeadm.cluster }}
-{{- include "etcd-kloset.setDefault" (list $config.clusters $values.kubeadm.name $cluster) }}
+{{- include "etcd-kloset.setDefault" (list $config.clusters $values.kubeadm.name $values.kubeadm.cluster) }}
 {{- include "etcd-kloset.setDefault" (list $values.kubeadm "hostFolders" (list "/etc/kubernetes" "/var/lib/kubelet")) }}
 {{- if $values.kubeadm.hostFolders }}
 {{- include "etcd-kloset.setDefault" (list (get $config.clusters $values.kubeadm.name) "hostFiles" "/etc/etcd-kloset/host-files/files.json") }}
@@ -66,17 +56,6 @@ so every template includes this first. Including it again changes nothing.
 {{/* Takes a list of a map, a key and a value, and sets the key unless the map has it. */}}
 {{- define "etcd-kloset.setDefault" -}}
 {{- if not (hasKey (index . 0) (index . 1)) }}{{ $_ := set (index . 0) (index . 1) (index . 2) }}{{ end }}
-{{- end }}
-
-{{/* Takes a list of two maps, and merges the second into the first as Helm merges values: null removes a key. */}}
-{{- define "etcd-kloset.override" -}}
-{{- $target := index . 0 }}
-{{- range $key, $value := index . 1 }}
-{{- if kindIs "invalid" $value }}{{ $_ := unset $target $key }}
-{{- else if and (kindIs "map" $value) (kindIs "map" (get $target $key)) }}{{ include "etcd-kloset.override" (list (get $target $key) $value) }}
-{{- else }}{{ $_ := set $target $key $value }}
-{{- end }}
-{{- end }}
 {{- end }}
 
 {{/* setup.recipient without the comments that age allows, and without the byte order mark that an editor may have added. */}}

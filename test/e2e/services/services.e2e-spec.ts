@@ -87,7 +87,7 @@ await describeWith(requireEtcd('3.5'), 'an API with two workers of each kind', (
           'by-workers': ofSingle,
           upgraded: { store: 'main', endpoints: [...small.endpoints] },
           ...Object.fromEntries(FLEET.map((name) => [name, ofFleet])),
-          scheduled: { ...ofSingle, schedule: { cron: '* * * * *' }, objective: '5m' },
+          scheduled: { ...ofSingle, schedule: { cron: '* * * * *' }, rpo: '5m' },
           three: {
             store: 'main',
             endpoints: [...three.endpoints],

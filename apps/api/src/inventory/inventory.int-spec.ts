@@ -45,7 +45,7 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
       putReport(cluster, { type: 'drill', snapshot, passed: false }, time),
     );
     await start({
-      file: { store: 'main', endpoints: ['127.0.0.1:1'], objective: '2h', labels: { team: 'red' } },
+      file: { store: 'main', endpoints: ['127.0.0.1:1'], rpo: '2h', labels: { team: 'red' } },
     });
   });
   afterAll(async () => {
@@ -176,7 +176,7 @@ await describeWith(requireRedis(), 'the clusters of a store', (program) => {
         { isDelegated: true },
       ),
     );
-    await start({ file: { store: 'main', endpoints: ['127.0.0.1:1'], objective: '5h' } });
+    await start({ file: { store: 'main', endpoints: ['127.0.0.1:1'], rpo: '5h' } });
     const readPolicy = async () => (await call(api, 'readCluster', 200, { params })).body.status.policy ?? [];
     expect(await until(readPolicy, (policy) => policy.length > 0)).toContainEqual({
       setting: 'RPO',

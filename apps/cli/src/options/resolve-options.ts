@@ -1,4 +1,5 @@
 import { withoutLineEnding } from '@etcd-kloset/errors';
+import { FORMER_VARIABLES } from '@etcd-kloset/hosts/former-variables';
 import { type Command } from 'commander';
 import { UsageError } from '../usage-error.ts';
 import {
@@ -109,6 +110,10 @@ function readFromEnvironment(name: string, option: Option<unknown>, environment:
     const value = option.kind === 'list' ? splitListValue(text, option).map(parseValue) : parseValue(text);
     return { value, source: 'environment' };
   }
+  const variableName = toEnvVariableName(name);
+  const formerName = option.commandLineOnly ? undefined : FORMER_VARIABLES[variableName];
+  if (formerName !== undefined && environment[formerName])
+    throw new UsageError(`${formerName} is not a setting.`, `Rename it to ${variableName}.`);
   return undefined;
 }
 

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { parseEnvironmentFile, updateEnvironmentFile } from './environment-file.ts';
+import { parseEnvironmentFile, parseExportedVariables, updateEnvironmentFile } from './environment-file.ts';
 
 describe('an environment file', () => {
   it.each([
@@ -12,6 +12,14 @@ describe('an environment file', () => {
     ['A=first\n#A=comment\n;A=comment\nA=last # not a comment', 'last # not a comment'],
   ])('reads %j as systemd does', (text, value) => {
     expect(parseEnvironmentFile(text)).toEqual({ A: value });
+  });
+
+  it('reads a variable with a former name under its current name, unless it has that too', () => {
+    const text = 'ETCD_KLOSET_FOLLOWED=true\nETCD_KLOSET_MAX_BEHIND=5m\nETCD_KLOSET_MAX_LAG=1m\n';
+    const renamed = { ETCD_KLOSET_VERIFY_CHANGE_LOG: 'true' };
+    expect(parseEnvironmentFile(text)).toEqual({ ...renamed, ETCD_KLOSET_MAX_LAG: '1m' });
+    expect(parseExportedVariables(text)).toEqual(renamed);
+    expect(updateEnvironmentFile(text, renamed)).toBe(`${text}ETCD_KLOSET_VERIFY_CHANGE_LOG=true\n`);
   });
 
   it('keeps comments and other variables when it is updated', () => {

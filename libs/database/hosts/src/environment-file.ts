@@ -1,4 +1,5 @@
 /* Reads and edits files in the format of systemd's `EnvironmentFile=`, which systemd.exec(5) describes. A line may also begin with `export`. */
+import { FORMER_VARIABLES } from './former-variables.ts';
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -6,7 +7,16 @@ export type Variables = Readonly<Record<string, string>>;
 const ASSIGNMENT =
   /^[ \t\u00a0]*(?:export[ \t\u00a0]+)?([A-Za-z_]\w*)[ \t\u00a0]*=[ \t\u00a0]*(?:'([^']*)'|"((?:[^"\\]|\\[^])*)")?((?:[^\\\n]|\\[^])*)(?:\n|$)/gm;
 
+/** Returns the variables under their current names. */
 export function parseEnvironmentFile(text: string): Variables {
+  const variables = { ...parseAssignments(text) };
+  for (const [name, formerName] of Object.entries(FORMER_VARIABLES))
+    if (!variables[name] && variables[formerName]) variables[name] = variables[formerName];
+  const formerNames = Object.values(FORMER_VARIABLES);
+  return Object.fromEntries(Object.entries(variables).filter(([name]) => !formerNames.includes(name)));
+}
+
+function parseAssignments(text: string): Variables {
   const unescape = (_escape: string, character: string): string => (character === '\n' ? '' : character);
   return Object.fromEntries(
     Array.from(
@@ -21,11 +31,13 @@ export function parseEnvironmentFile(text: string): Variables {
   );
 }
 
-/** Returns the variables of the `export` lines, which systemd itself skips. */
+/** Returns the variables that systemd does not set: those of the `export` lines, and those with a former name. */
 export function parseExportedVariables(text: string): Variables {
+  const assignments = parseAssignments(text);
   return Object.fromEntries(
-    Object.entries(parseEnvironmentFile(text)).filter(([name]) =>
-      new RegExp(`^\\s*export\\s+${name}\\s*=`, 'm').test(text),
+    Object.entries(parseEnvironmentFile(text)).filter(
+      ([name, value]) =>
+        assignments[name] !== value || new RegExp(`^\\s*export\\s+${name}\\s*=`, 'm').test(text),
     ),
   );
 }
@@ -43,7 +55,7 @@ export function updateEnvironmentFile(
   text: string,
   changes: Readonly<Record<string, string | undefined>>,
 ): string {
-  const currentVariables = parseEnvironmentFile(text);
+  const currentVariables = parseAssignments(text);
   const formatLine = (name: string): string =>
     changes[name] === undefined ? '' : `${name}=${quoteValue(changes[name])}\n`;
   const editedText = normalizeNewlines(text).replace(ASSIGNMENT, (line, name: string) =>

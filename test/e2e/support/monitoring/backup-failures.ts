@@ -76,7 +76,7 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
   {
     title: 'the first backup is never taken',
     code: 'backup.missing',
-    prepare: (site) => site.configureCluster({ objective: '4m' }),
+    prepare: (site) => site.configureCluster({ rpo: '4m' }),
     async cause(site) {
       expect((await site.readCluster()).status.health.status).toBe('starting');
       await site.wait(4.5 * MINUTE_MS);

@@ -142,7 +142,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
     async prepare(site) {
       await site.backUp();
       const hour = (new Date().getUTCHours() + 12) % 24;
-      site.configureCluster({ schedule: { cron: `0 ${hour} * * *` }, objective: '3d' });
+      site.configureCluster({ schedule: { cron: `0 ${hour} * * *` }, rpo: '3d' });
     },
     cause: ({ etcd }) => etcd.members.slice(1).map((member) => member.pause()),
     says: /These members do not answer: .*etcd-kloset recover --store \S+ --cluster prod/s,

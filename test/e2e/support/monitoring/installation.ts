@@ -72,7 +72,7 @@ export class Installation {
         places: stores,
         env: this.env,
         configuration: {
-          clusters: { prod: { store: 'main', endpoints: this.etcd.endpoints, objective: '2h', labels } },
+          clusters: { prod: { store: 'main', endpoints: this.etcd.endpoints, rpo: '2h', labels } },
           api: { storeScan: '10s' },
           webhooks: this.receivers.configure(this.folder),
         },

@@ -119,13 +119,13 @@ const ROWS: readonly FailureRow[] = [
     title: 'a nightly schedule has an RPO of two hours',
     code: 'schedule.too-slow',
     cause: (site) => site.configureCluster({ schedule: NIGHTLY }),
-    remedy: (site) => site.configureCluster({ objective: '26h' }),
+    remedy: (site) => site.configureCluster({ rpo: '26h' }),
   },
   {
     title: 'the schedule is paused',
     code: 'schedule.paused',
     cause: (site) => site.configureCluster({ schedule: { ...NIGHTLY, paused: true } }),
-    remedy: (site) => site.configureCluster({ schedule: NIGHTLY, objective: '26h' }),
+    remedy: (site) => site.configureCluster({ schedule: NIGHTLY, rpo: '26h' }),
   },
   {
     title: 'a program requests a backup of an unknown cluster',

@@ -40,8 +40,7 @@ export function assembleConfiguration(
   }: AssembleOptions,
 ): Configuration {
   const toAbsolutePath = (each: string): string => path.resolve(baseFolder, each);
-  const { definitions: definitionKeyFiles, controller } = fileConfig;
-  const { keeper: deprecatedMaintenanceSection, ...workers } = fileConfig.workers;
+  const { definitions: definitionKeyFiles, controller, workers } = fileConfig;
   return {
     ...fileConfig,
     file: configFilePath,
@@ -62,7 +61,6 @@ export function assembleConfiguration(
     workers: {
       ...workers,
       chunk: { concurrency: workers.chunk.concurrency ?? availableParallelism() },
-      maintenance: { stores: workers.maintenance.stores ?? deprecatedMaintenanceSection.stores },
       drill: {
         ...workers.drill,
         etcd: mapIfDefined(workers.drill.etcd, toAbsolutePath),
@@ -123,7 +121,7 @@ function toStoreConfig(name: string, store: StoreInFile, resolvePath: Absolute):
     kind: detectStoreKind(url)!,
     id,
     writerKeyFile: mapIfDefined(writerKeyFile, resolvePath),
-    maintenanceKeyFile: mapIfDefined(maintenanceKeyFile ?? store.keeperKeyFile, resolvePath),
+    maintenanceKeyFile: mapIfDefined(maintenanceKeyFile, resolvePath),
     identityFile: mapIfDefined(identityFile, resolvePath),
     passphraseFile: mapIfDefined(passphraseFile, resolvePath),
     s3: mapIfDefined(s3, (each) => toS3Credentials(each, resolvePath)),

@@ -4,7 +4,6 @@ import { keepsNothing } from '@etcd-kloset/kloset';
 import { isFrozenClass } from '@etcd-kloset/storage';
 import { detectStoreKind } from './schema/stores-schema.ts';
 import { toRetentionRules } from '@etcd-kloset/kloset/policy-settings';
-import { findNameConflicts } from './schema/policy-settings-schema.ts';
 import { findMissingEndpointsMessage, NEEDS_PROOF } from './cluster-definition.ts';
 import { isInsideFolder } from './file-paths.ts';
 import { bracedPrefix } from '@etcd-kloset/jobs/internal';
@@ -43,7 +42,6 @@ export function checkConsistency(
     ...checkClusters(validSections),
     ...checkStagingLimits(validSections, storeNames.length),
     ...checkWorkerStoresExist(validSections, storeNames),
-    ...checkDeprecatedNameConflicts(validSections),
     ...checkRequiredStoresExist(validSections, storeNames),
     ...checkDuplicateNames(validSections),
     ...checkJoinKeys(validSections, storeNames),
@@ -287,40 +285,13 @@ function formatMebibytes(bytes: number): string {
 
 function checkWorkerStoresExist({ workers }: ValidSections, stores: readonly string[]): Finding[] {
   if (workers === undefined) return [];
-  return (['snapshot', 'storage', 'maintenance', 'keeper', 'drill'] as const).flatMap((kind) =>
+  return (['snapshot', 'storage', 'maintenance', 'drill'] as const).flatMap((kind) =>
     (workers[kind].stores ?? []).flatMap((store, index) =>
       stores.includes(store)
         ? []
         : [{ path: ['workers', kind, 'stores', index], message: describeUnknownStore(stores, store) }],
     ),
   );
-}
-
-/** A setting is refused if it is given under both its name and its former name. */
-function checkDeprecatedNameConflicts({ workers, stores = {}, clusters = {} }: ValidSections): Finding[] {
-  const buildConflictFindings = (formerPath: Finding['path'], name: string): Finding[] => [
-    { path: formerPath, message: `is the former name of ${name}: give only one of them.` },
-  ];
-  return [
-    ...Object.entries(clusters).flatMap(([cluster, settings]) =>
-      findNameConflicts('cluster', settings).flatMap(([formerName, name]) =>
-        buildConflictFindings(['clusters', cluster, formerName], name),
-      ),
-    ),
-    ...Object.entries(stores).flatMap(([store, { maintenance }]) =>
-      findNameConflicts('maintenance', maintenance).flatMap(([formerName, name]) =>
-        buildConflictFindings(['stores', store, 'maintenance', formerName], name),
-      ),
-    ),
-    ...(workers?.keeper.stores && workers.maintenance.stores
-      ? buildConflictFindings(['workers', 'keeper', 'stores'], 'workers.maintenance.stores')
-      : []),
-    ...Object.entries(stores).flatMap(([name, store]) =>
-      store.keeperKeyFile !== undefined && store.maintenanceKeyFile !== undefined
-        ? buildConflictFindings(['stores', name, 'keeperKeyFile'], 'maintenanceKeyFile')
-        : [],
-    ),
-  ];
 }
 
 /**
@@ -475,9 +446,9 @@ function checkSecretsOutsideSharedFolder(
     [['definitions', 'credentialsKeyFile'], definitionKeyFiles?.credentialsKeyFile],
     [['api', 'openid', 'clientSecretFile'], api?.openid?.clientSecretFile],
     ...Object.entries(stores).flatMap(([name, store]) =>
-      (
-        ['writerKeyFile', 'maintenanceKeyFile', 'keeperKeyFile', 'identityFile', 'passphraseFile'] as const
-      ).map((key): (typeof settingPathsAndSecretFiles)[number] => [['stores', name, key], store[key]]),
+      (['writerKeyFile', 'maintenanceKeyFile', 'identityFile', 'passphraseFile'] as const).map(
+        (key): (typeof settingPathsAndSecretFiles)[number] => [['stores', name, key], store[key]],
+      ),
     ),
     ...Object.entries(stores).flatMap(([name, { s3 = {}, sftp = {}, azblob = {} }]) =>
       [

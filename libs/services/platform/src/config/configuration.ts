@@ -34,7 +34,7 @@ export interface Configuration extends Pick<
   /** Environment variables that look like settings but match none. */
   readonly unknownVariables: readonly string[];
   /**
-   * Errors that earlier releases accepted. Services start anyway and ignore the setting, but `config check`
+   * Errors that earlier releases accepted. Services start anyway and ignore the setting, but `services check`
    * fails.
    */
   readonly tolerated: readonly Problem[];
@@ -91,7 +91,7 @@ export interface S3SignIn {
 export type LimitsConfig = File['limits'] &
   Readonly<Record<'stagingBytesPerStore' | 'stagingBytesPerBackup', number>>;
 
-type WorkersConfig = Omit<File['workers'], 'keeper'> & { readonly chunk: { readonly concurrency: number } };
+type WorkersConfig = File['workers'] & { readonly chunk: { readonly concurrency: number } };
 
 export type ListenConfig = File['api']['listen'];
 export type ControllerConfig = File['controller'];

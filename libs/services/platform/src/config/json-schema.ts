@@ -5,8 +5,6 @@ import { fileSchema } from './schema/file-schema.ts';
 export interface JsonSchema {
   readonly type?: string;
   readonly description?: string;
-  /** Marks the former name of a key, which still works. */
-  readonly deprecated?: boolean;
   readonly default?: unknown;
   readonly properties?: Readonly<Record<string, JsonSchema>>;
   readonly required?: readonly string[];

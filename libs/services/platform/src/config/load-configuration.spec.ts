@@ -117,7 +117,7 @@ clusters:
     tls: { caFile: ca.crt }
     auth: { user: backup, passwordFile: password }
     schedule: { cron: '17 * * * *', jitter: 5m }
-    objective: 26h
+    rpo: 26h
     follow: 1m
     attach: [pki]
 `);

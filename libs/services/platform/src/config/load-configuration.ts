@@ -16,6 +16,7 @@ import {
 } from './schema/file-schema.ts';
 import {
   listEnvironmentSettings,
+  findRemovedVariables,
   findUnknownVariables,
   withEnvironmentOverrides,
 } from './source/environment-overrides.ts';
@@ -125,6 +126,7 @@ function validateAndAssemble(
       .map((finding) => addSourceLocationToFinding(finding, parsedYaml, envVariableBySettingPath))
       // A missing variable is reported once, without the follow-up error about its empty value.
       .filter((problem) => !variableProblems.some(({ path: settingPath }) => settingPath === problem.path)),
+    ...findRemovedVariables(environment),
   ];
   if (!parseResult.success || 'message' in redisUrlOrFinding || problems.length > 0)
     throw invalidConfigurationError(file, [...problems, ...toleratedProblems]);

@@ -22,7 +22,7 @@ clusters:
     store: mian
     endpoints: [10.0.0.1:2379, "http://me:s3cret@h"]
     labels: {team: 1}
-    objective: 26 h
+    rpo: 26 h
     auth: {user: root, password: s3cret}
     schedule: {cron: "61 * * * *", timeZone: s3cret/s3cret}
   test: {store: main}
@@ -47,7 +47,7 @@ frobnicate: 1
       'line 11, column 5: clusters.prod.store is not a configured store. Did you mean main?',
       'line 12, column 32: clusters.prod.endpoints[1] is not an endpoint of etcd. Give the user and password separately, not in the endpoint.',
       'line 13, column 14: clusters.prod.labels.team is not a text: put it in quotes.',
-      'line 14, column 5: clusters.prod.objective is not a duration such as 90s, 5m, 2h or 7d.',
+      'line 14, column 5: clusters.prod.rpo is not a duration such as 90s, 5m, 2h or 7d.',
       'line 15, column 24: clusters.prod.auth.password is not a key here. Did you mean passwordFile?',
       'line 16, column 16: clusters.prod.schedule.cron is not a cron expression that ever fires; use five fields, such as "17 * * * *" (each hour, 17 minutes past).',
       'line 16, column 36: clusters.prod.schedule.timeZone is not a known time zone, such as Europe/Berlin or UTC.',
@@ -303,7 +303,7 @@ frobnicate: 1
     ['labels: { "a b": c }', 'labels has an invalid key.'],
     ['labels: { -a: c }', 'labels.-a is not a valid label key: up to 100 letters, digits, '],
     ['labels: { _x: c }', ' "/" and "-", with a letter or a digit at both ends.'],
-    ['objective: 10s', 'objective is not from 1m to 366d.'],
+    ['rpo: 10s', 'rpo is not from 1m to 366d.'],
     ['proof: some', 'proof is not one of all, source, none.'],
     ['attach: x', 'attach is not a list.'],
   ])('in a cluster, such as %j, is reported', (part, sentence) => {

@@ -51,12 +51,10 @@ function formatSettingsTables(): string {
   );
   return Object.entries(configurationJsonSchema().properties ?? {})
     .map(([sectionName, schema]) => {
-      const markdownRows = listKeyRows(schema, sectionName)
-        .filter((row) => row.schema.deprecated !== true)
-        .map(
-          ({ path, schema: keySchema, isRequired }) =>
-            `| \`${path}\` | ${describeType(keySchema)} | ${isRequired ? 'required' : describeDefault(keySchema)} | ${describeKey(path, keySchema)} | ${formatVariableCell(variableByPath.get(path))} |`,
-        );
+      const markdownRows = listKeyRows(schema, sectionName).map(
+        ({ path, schema: keySchema, isRequired }) =>
+          `| \`${path}\` | ${describeType(keySchema)} | ${isRequired ? 'required' : describeDefault(keySchema)} | ${describeKey(path, keySchema)} | ${formatVariableCell(variableByPath.get(path))} |`,
+      );
       return [
         `### \`${sectionName}\``,
         '',

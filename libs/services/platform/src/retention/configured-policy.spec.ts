@@ -25,7 +25,7 @@ const config = buildConfigurationFromObject({
     prod: {
       store: 'main',
       endpoints: ['http://127.0.0.1:1'],
-      objective: '3h',
+      rpo: '3h',
       schedule: { cron: '0 * * * *' },
       retention: { keepDaily: 9 },
     },

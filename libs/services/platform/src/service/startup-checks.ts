@@ -11,7 +11,7 @@ const EMPTY_FILE_MESSAGE =
 
 /**
  * Rejects an empty configuration file, except for the services that work with defaults alone. If `service`
- * is undefined, as in `config check`, it also rejects the errors that services tolerate because earlier
+ * is undefined, as in `services check`, it also rejects the errors that services tolerate because earlier
  * releases accepted them.
  *
  * @throws PlatformError `config.invalid`

@@ -23,7 +23,6 @@ export interface DurationSetting {
   readonly yaml?: {
     readonly section: 'cluster' | 'maintenance';
     readonly name: string;
-    readonly formerName?: string;
     readonly min: string;
     readonly max: string;
     /** Replaces the default of the policy. */
@@ -39,7 +38,7 @@ export const DURATION_SETTINGS = {
     option: 'maxAge',
     statusHelp:
       "fail if the newest verified backup is older than this, such as 90s, 2h or 1d (default: the policy's RPO, or 50h)",
-    yaml: { section: 'cluster', name: 'rpo', formerName: 'objective', min: '1m', max: '366d' },
+    yaml: { section: 'cluster', name: 'rpo', min: '1m', max: '366d' },
   },
   // A shorter interval is not stricter, because it would make a flood of snapshots look scheduled.
   snapshotIntervalMs: {
@@ -63,7 +62,6 @@ export const DURATION_SETTINGS = {
     yaml: {
       section: 'maintenance',
       name: 'recoveryWindow',
-      formerName: 'keepFollowed',
       min: '0s',
       max: '366d',
     },

@@ -18,13 +18,9 @@ type YamlOf<In extends Section> = (typeof DURATION_SETTINGS)[DurationsWith<{
   ? Place
   : never;
 type NameIn<In extends Section> = YamlOf<In> extends { name: infer Name extends string } ? Name : never;
-type FormerNameIn<In extends Section> =
-  Extract<YamlOf<In>, { formerName: string }> extends { formerName: infer Name extends string }
-    ? Name
-    : never;
 type Given = Readonly<Record<string, unknown>>;
 
-/** The settings of `stores.NAME.maintenance` under their current names, in milliseconds. Only one has no default. */
+/** The settings of `stores.NAME.maintenance`, in milliseconds. Only one has no default. */
 export type MaintenanceDurations = Readonly<
   Record<Exclude<NameIn<'maintenance'>, 'keepRetiredFor'>, number>
 > & { readonly keepRetiredFor?: number | undefined };
@@ -40,26 +36,14 @@ function listRows(section: Section): {
   );
 }
 
-/** The defaults are applied by {@link readDurations}, so that a setting under both its names can be told from one under its former name. */
+/** The defaults are applied by {@link readDurations}. */
 export function buildDurationSchemas<In extends Section>(
   section: In,
-): Record<NameIn<In> | FormerNameIn<In>, z.ZodOptional<ReturnType<typeof durationSchema>>> {
-  const schemas = listRows(section).flatMap(({ about, defaultMs, yaml: { name, formerName, min, max } }) => {
+): Record<NameIn<In>, z.ZodOptional<ReturnType<typeof durationSchema>>> {
+  const schemas = listRows(section).map(({ about, defaultMs, yaml: { name, min, max } }) => {
     const schema = durationSchema(min, max).optional();
     const defaults = defaultMs === undefined ? {} : { documentedDefault: formatPolicyDuration(defaultMs) };
-    const current = [
-      name,
-      schema.meta({ description: `${about[0]!.toUpperCase()}${about.slice(1)}.`, ...defaults }),
-    ];
-    return formerName === undefined
-      ? [current]
-      : [
-          current,
-          [
-            formerName,
-            schema.meta({ description: `The former name of \`${name}\`.`, deprecated: true, ...defaults }),
-          ],
-        ];
+    return [name, schema.meta({ description: `${about[0]!.toUpperCase()}${about.slice(1)}.`, ...defaults })];
   });
   return Object.fromEntries(schemas) as ReturnType<typeof buildDurationSchemas<In>>;
 }
@@ -68,19 +52,7 @@ export function readDurations(section: 'maintenance', given: Given): Maintenance
 export function readDurations(section: 'cluster', given: Given): Partial<Record<NameIn<'cluster'>, number>>;
 export function readDurations(section: Section, given: Given): Given {
   return Object.fromEntries(
-    listRows(section).map(({ defaultMs, yaml: { name, formerName = name } }) => [
-      name,
-      given[name] ?? given[formerName] ?? defaultMs,
-    ]),
-  );
-}
-
-/** Returns the former name and the name of each setting that is given under both. */
-export function findNameConflicts(section: Section, given: Given): [string, string][] {
-  return listRows(section).flatMap(({ yaml: { name, formerName } }): [string, string][] =>
-    formerName !== undefined && given[formerName] !== undefined && given[name] !== undefined
-      ? [[formerName, name]]
-      : [],
+    listRows(section).map(({ defaultMs, yaml: { name } }) => [name, given[name] ?? defaultMs]),
   );
 }
 

@@ -166,14 +166,6 @@ export const workersSchema = z
       })
       .prefault({})
       .meta({ description: 'Settings of the maintenance worker.' }),
-    keeper: z
-      .strictObject({
-        stores: storeNames
-          .optional()
-          .meta({ description: 'The former name of `workers.maintenance.stores`.', deprecated: true }),
-      })
-      .prefault({})
-      .meta({ description: 'The former name of `workers.maintenance`.' }),
     drill: z
       .strictObject({
         stores: storeNames.optional().meta({ description: 'Run drills only for these stores.' }),

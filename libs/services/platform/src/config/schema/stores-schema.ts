@@ -101,9 +101,6 @@ export const storesSchema = z
         description:
           'A maintenance key (`etcd-kloset keys maintenance`), which can apply retention, prune and check. Only the maintenance worker reads it.',
       }),
-      keeperKeyFile: filePathSchema()
-        .optional()
-        .meta({ description: 'The former name of `maintenanceKeyFile`.', deprecated: true }),
       identityFile: filePathSchema().optional().meta({
         description:
           'The owner’s age identity, which decrypts backups. Only `drill-worker` needs it, and the API for downloads and browsing.',

@@ -49,14 +49,19 @@ export function findUnknownVariables(settings: readonly Setting[], names: readon
   );
 }
 
+/** An unknown variable is only a warning, but without this one a worker would prune stores that it must leave alone. */
+export function findRemovedVariables(environment: Environment): { path: string; message: string }[] {
+  const [removed, current] = ['ETCD_KLOSET_WORKERS_KEEPER_STORES', 'ETCD_KLOSET_WORKERS_MAINTENANCE_STORES'];
+  return environment[removed]
+    ? [{ path: '', message: `${removed} is not a setting: rename it to ${current}.` }]
+    : [];
+}
+
 /** The path of `redis-server` for the embedded mode is a known variable but not a setting. */
 const NON_SETTING_VARIABLES = new Set(['ETCD_KLOSET_REDIS_SERVER']);
 
-/** Pairs of keys that configure the same setting. An environment variable for either key overrides both keys in the file. */
-const ALTERNATIVE_FORMS = [
-  ['redis.url', 'redis.urlFile'],
-  ['workers.maintenance.stores', 'workers.keeper.stores'],
-];
+/** Both keys configure the same setting. An environment variable for either key overrides both keys in the file. */
+const REDIS_ADDRESS_PATHS = ['redis.url', 'redis.urlFile'];
 
 type Section = Record<string, unknown>;
 
@@ -85,10 +90,8 @@ export function withEnvironmentOverrides(
     );
     envVariableBySettingPath.set(path.join('.'), overridingVariableName);
   }
-  for (const alternativePaths of ALTERNATIVE_FORMS.filter((paths) =>
-    paths.some((path) => envVariableBySettingPath.has(path)),
-  )) {
-    for (const path of alternativePaths)
+  if (REDIS_ADDRESS_PATHS.some((path) => envVariableBySettingPath.has(path))) {
+    for (const path of REDIS_ADDRESS_PATHS)
       if (!envVariableBySettingPath.has(path)) deleteAtPath(mergedSettings, path.split('.'));
   }
   return { value: mergedSettings, setBy: envVariableBySettingPath };
