@@ -92,7 +92,7 @@ describe('Patroni on three hosts', () => {
         'the failover in the change log',
         async () => (await readStoredLeader('--time now')) === newPrimary.name,
       );
-      expect(await readStoredLeader()).toBe(oldPrimary.name);
+      expect(await readStoredLeader()).toBe(newPrimary.name);
 
       // etcd dies without a stop job, so Patroni keeps running.
       await onAllHosts(`sed -i s/Restart=always/Restart=no/ /etc/systemd/system/etcd.service; systemctl daemon-reload

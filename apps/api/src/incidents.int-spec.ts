@@ -83,6 +83,26 @@ await describeWith(tools, 'the incident routes', ([program]) => {
     expect(future.body.code).toBe('moment.none');
   });
 
+  it('browse `latest` at the newest stored write', async () => {
+    const request = (query: Record<string, string | number> = {}) =>
+      ({ key: 'reader', params: { snapshot: 'latest' }, query: { cluster: 'prod', ...query } }) as const;
+    const { api } = system;
+    expect((await call(api, 'listSnapshotLevels', 200, request({ recursive: 'true' }))).body).toMatchObject({
+      revision: newest,
+      items: [{ key: RECREATED }],
+    });
+    expect((await call(api, 'readKeyValue', 200, request({ key: RECREATED }))).body).toMatchObject({
+      revision: newest,
+    });
+    const { items: namespaces } = (await call(api, 'listSnapshotNamespaces', 200, request())).body;
+    expect(namespaces).toHaveLength(1);
+    const { next: cursor } = (await call(api, 'listKeyVersions', 200, request({ key: RECREATED, limit: 2 })))
+      .body;
+    expect(
+      (await call(api, 'listKeyVersions', 200, request({ key: RECREATED, cursor: cursor! }))).body.items,
+    ).toMatchObject([{ revision: newest }]);
+  });
+
   it('list the deleted keys newest first, without recreated keys and by default without routine ones', async () => {
     const { items, truncated } = await search();
     expect([items.map(({ key }) => key), truncated]).toEqual([DELETED.toReversed(), false]);
@@ -135,12 +155,8 @@ await describeWith(tools, 'the incident routes', ([program]) => {
       return (await call(system.api, 'readLookCommands', 200, { key: 'viewer', ...request })).body.commands
         .diff;
     };
-    expect(await readCommand(new Date().toISOString())).toMatch(
-      new RegExp(`^etcd-kloset diff latest ${snapshot}@${newest} --time `),
-    );
-    expect(await readCommand('24h ago')).toContain(
-      `etcd-kloset diff ${snapshot} ${snapshot}@${newest} --store `,
-    );
+    expect(await readCommand(new Date().toISOString())).toMatch(/^etcd-kloset diff latest latest --time /);
+    expect(await readCommand('24h ago')).toContain(`etcd-kloset diff ${snapshot} latest --store `);
   });
 
   it('list the bursts of changes with their commands, within the key prefixes of the caller', async () => {

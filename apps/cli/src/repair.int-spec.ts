@@ -224,6 +224,7 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
       expect(stdout).toMatch(/status hash +[0-9a-f]{8}\n/);
       expect(stderr).toMatch(/restore point: .*, INCOMPLETE\n/);
       expect(warnings[0]).toMatch(expectedWarning);
+      expect((await program.run(['ls', SECOND, ...owner])).code).toBe(digest === BUCKETS ? 0 : 5);
       const etcd = await RestoredEtcd.fromFile(tools, file);
       try {
         expect((await etcd.client.hashKV(68n)).hash).toBeGreaterThan(0);

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -113,7 +113,7 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
 
   it('can be read by revision and by time, without Kubernetes', async () => {
     const two = written[1]!;
-    expect(await valueAt()).toBe('backed up');
+    expect(await valueAt()).toBe('three');
     expect(await valueAt('--revision', `${two.revision}`)).toBe('two');
     expect(await valueAt('--time', two.at.toISOString())).toBe('two');
     expect(await valueAt('--revision', '100')).toMatch(/revisions \d+ to 100 are missing/);
@@ -130,6 +130,43 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
     expect(await restore('followed.db', ...words)).toMatchObject({
       code: 0,
       stderr: expect.stringContaining(`keys are restored as they were at revision ${revision}`) as string,
+    });
+  });
+
+  it('are part of `latest` for every command that reads, and not of a named snapshot', async () => {
+    const { revision } = written.at(-1)!;
+    const read = (...words: string[]) => program.runAndParseJson([...words, ...owner()]);
+    expect(await read('ls', 'latest', '-R')).toMatchObject([{ key: KEY, revision: written[2]!.revision }]);
+    expect(await read('find', 'latest', 'three', '--values')).toMatchObject([{ key: KEY }]);
+    expect(await read('export', 'latest', '-o', path.join(folder, 'export'))).toMatchObject({ revision });
+    const endpoints = ['--endpoints', cluster.endpoints.join(',')];
+    expect(await read('diff', 'latest', 'live', ...endpoints)).toMatchObject({
+      before: { revision },
+      differ: 0,
+    });
+    expect(await read('write-back', 'latest', KEY, '--overwrite', '--yes', ...endpoints)).toMatchObject({
+      revision,
+      writes: [],
+    });
+    expect(
+      await read('drill', '--no-record', '--etcd', tools.etcd, '--etcdutl', tools.etcdutl!),
+    ).toMatchObject({
+      drills: [{ passed: true, revision, verifiedUpTo: first.revision, warnings: [] }],
+    });
+    expect(await program.run(['get', first.snapshot, KEY, ...owner()])).toMatchObject({
+      code: 0,
+      stdout: 'backed up',
+      stderr: '',
+    });
+  });
+
+  it('include a deletion, so `write-back` prints the command for the revision before it', async () => {
+    const options = [...owner(), '--endpoints', cluster.endpoints.join(','), '--dry-run'];
+    const { code, stderr } = await program.run(['write-back', 'latest', GONE, ...options]);
+    expect(code).toBe(1);
+    const [, offered] = /^ {2}etcd-kloset (.*)/m.exec(stderr)!;
+    expect(await program.runAndParseJson(offered!.split(' '))).toMatchObject({
+      writes: [{ key: GONE, change: 'make' }],
     });
   });
 
@@ -241,5 +278,25 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
     expect(stdout).toMatch(
       /\ndeleted at revision \d+, at .*Z, last in snapshot .*, at revision \d+\nto restore it: /,
     );
+  });
+
+  it('make `log` exit with 5 if their segment is corrupt', async () => {
+    const store = path.join(folder, 'store');
+    const files = readdirSync(store, { recursive: true, withFileTypes: true }).filter((each) =>
+      each.isFile(),
+    );
+    for (const { parentPath, name } of files.filter((each) => each.parentPath.includes('/followed/'))) {
+      const file = path.join(parentPath, name);
+      const bytes = readFileSync(file);
+      bytes[bytes.length - 40]! ^= 1;
+      rmSync(file);
+      writeFileSync(file, bytes);
+    }
+    expect(await program.run(['log', KEY, ...owner(), '--no-cache'])).toMatchObject({
+      code: 5,
+      stderr: expect.stringMatching(
+        /versions may be missing, because change-log segment \S+ cannot be read/,
+      ) as string,
+    });
   });
 });

@@ -17,9 +17,12 @@ import {
   listClusterObjects,
   readValidMarkers,
   generateIdentity,
+  newTimestampedId,
+  snapshotRecordName,
   type SnapshotSummary,
   writeIdentityFile,
 } from '@etcd-kloset/kloset';
+import { findDrillTools, listDrillReports } from '@etcd-kloset/drill';
 import { newStore, type NewStore } from '@etcd-kloset/kloset/testing';
 import {
   type Boot,
@@ -31,6 +34,7 @@ import { openStorage, type Storage } from '@etcd-kloset/storage';
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { HOUR_MS, pollUntil } from '@etcd-kloset/timing';
 import { DrillProcessor } from './drill.processor.ts';
+import { drillCluster } from './run-drill.ts';
 import { DrillScheduler } from './schedule-drills.ts';
 
 const tools = Promise.all([requireRedis(), requireEtcd('3.5')]);
@@ -159,6 +163,23 @@ await describeWith(tools, 'the drill worker', ([program, { etcd, etcdutl }]) => 
     await ended;
     expect(String(await failed)).toContain('holds revision 99');
     expect([reports(), (await lastRuns(boot.redis, 'main')).drills]).toEqual(before);
+  });
+
+  it('fails the drill if a recovery would refuse `latest`', async () => {
+    const id = made.ring.getClusterId('prod');
+    const unreadableRecord = snapshotRecordName(id, newTimestampedId(new Date()));
+    await storage.put(unreadableRecord, Buffer.alloc(4096, 1));
+    const cluster = clusterByName(made.store, made.ring, 'prod');
+    const job = { version: 1, store: 'main', cluster: 'prod', folder: id } as const;
+    const drillTools = await findDrillTools({ etcd, etcdutl });
+    expect(await drillCluster(boot, drillTools, job, new AbortController().signal)).toMatchObject({
+      passed: false,
+    });
+    expect(await listDrillReports(cluster, 1)).toMatchObject([{ passed: false, code: 'moment.doubtful' }]);
+    await storage.delete(unreadableRecord);
+    expect(await drillCluster(boot, drillTools, job, new AbortController().signal)).toMatchObject({
+      passed: true,
+    });
   });
 
   it('reports a snapshot that cannot be restored', async () => {

@@ -1,5 +1,5 @@
 import { mkdir } from 'node:fs/promises';
-import { type DrillTools } from '@etcd-kloset/drill';
+import { type DrillOptions, drillSnapshot, type DrillTools } from '@etcd-kloset/drill';
 import {
   type DrillJob,
   type DrillRun,
@@ -10,10 +10,10 @@ import {
 } from '@etcd-kloset/jobs/internal';
 import { type Cluster, clusterById, isObjectError, readSummary } from '@etcd-kloset/kloset';
 import type { Boot } from '@etcd-kloset/platform';
-import { runDrillTask } from '@etcd-kloset/tasks';
+import { drillLatest } from '@etcd-kloset/tasks';
 
 /**
- * Test-restores a cluster's latest snapshot, and stores the report, from which the API derives the event.
+ * Test-restores a cluster's newest stored write, and stores the report, from which the API derives the event.
  *
  * The job itself emits the result of a drill without a report.
  *
@@ -31,7 +31,7 @@ export async function drillCluster(
   const { spoolFolder } = config.limits;
   if (spoolFolder !== undefined) await mkdir(spoolFolder, { recursive: true, mode: 0o700 });
   const logFields = { cluster: clusterNameInJob, store: storeName, ...restorePoint };
-  const result = await runDrillTask(cluster, restorePoint, {
+  const options: DrillOptions = {
     tools,
     temporaryFolder: spoolFolder,
     temporaryBytes: config.limits.spoolBytes,
@@ -39,7 +39,16 @@ export async function drillCluster(
     ...(probeCommand === undefined ? {} : { probe: { command: probeCommand } }),
     warn: (sentence) => log.warn(sentence, logFields),
     note: (sentence) => log.debug(sentence, logFields),
-  });
+  };
+  // A drill of another restore point stores no report, because it must not count as a drill of `latest`.
+  const result =
+    restorePoint === undefined
+      ? await drillLatest(cluster, options)
+      : await drillSnapshot(cluster, restorePoint.snapshot, {
+          ...options,
+          revision: restorePoint.revision,
+          record: false,
+        });
   if (result === undefined) return undefined;
   const { snapshot, passed, recoveryMs } = result;
   const clusterNameInRecord = await readClusterName(cluster, snapshot);

@@ -40,7 +40,7 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    sendJson(response, await this.keys.listNamespaces(caller, params.snapshot, query));
+    sendJson(response, await this.keys.listNamespaces(caller, params.snapshot, query, response));
   }
 
   @Operation(routes.listKeyVersions)
@@ -49,7 +49,7 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    sendJson(response, await this.keys.listVersions(caller, params.snapshot, query));
+    sendJson(response, await this.keys.listVersions(caller, params.snapshot, query, response));
   }
 
   @Operation(routes.readKeyHistory)

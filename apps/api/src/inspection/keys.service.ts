@@ -35,8 +35,8 @@ import {
   findKeyVersions,
 } from './snapshot-reader.service.ts';
 
-/** The cursor of a version list: the snapshot and an offset. */
-const versionPosition = z.tuple([snapshotId, z.int().nonnegative()]);
+/** The cursor of a version list: the snapshot, an offset, and the revision if the list includes the change log. */
+const versionPosition = z.tuple([snapshotId, z.int().nonnegative(), z.int().nonnegative().nullish()]);
 
 interface HistoryQuery extends SnapshotScope {
   readonly snapshot: string;
@@ -106,25 +106,34 @@ export class KeysService {
     });
   }
 
-  listNamespaces(
+  async listNamespaces(
     caller: Principal,
     snapshot: string,
     query: InputOf<typeof routes.listSnapshotNamespaces>['query'],
+    response: Response,
   ): Promise<object> {
-    return this.reader.withSnapshot(caller, { ...query, snapshot }, async (openedView) => ({
+    const resolvedQuery = await this.restorePoints.resolveQueryAndSetHeader(
+      caller,
+      { ...query, snapshot },
+      response,
+    );
+    return this.reader.withSnapshot(caller, resolvedQuery, async (openedView) => ({
       ...toSnapshotLocationFields(openedView),
       ...paginate(await listNamespaces(openedView.view), ({ namespace }) => namespace, query),
     }));
   }
 
-  /** A page of a key's versions within one snapshot. */
+  /** A page of a key's versions within one snapshot. For `latest`, it includes the change log after that snapshot. */
   async listVersions(
     caller: Principal,
     reference: string,
     query: InputOf<typeof routes.listKeyVersions>['query'],
+    response: Response,
   ): Promise<object> {
-    const [snapshot, startIndex] = decodeCursor(query.cursor, versionPosition) ?? [reference, 0];
-    return this.reader.withSnapshot(caller, { ...query, snapshot }, async (openedView) => {
+    const [snapshot, startIndex, revision] = decodeCursor(query.cursor, versionPosition) ?? [reference, 0];
+    const pinnedQuery = { ...query, snapshot, revision: revision ?? undefined };
+    const resolvedQuery = await this.restorePoints.resolveQueryAndSetHeader(caller, pinnedQuery, response);
+    return this.reader.withSnapshot(caller, resolvedQuery, async (openedView) => {
       const versions = await findKeyVersions(
         openedView.view,
         query,
@@ -134,7 +143,9 @@ export class KeysService {
       return {
         ...toSnapshotLocationFields(openedView),
         items: versions.slice(startIndex, endIndex).map(toKeyDocument),
-        ...(endIndex < versions.length && { next: encodeCursor([openedView.foundSnapshot.id, endIndex]) }),
+        ...(endIndex < versions.length && {
+          next: encodeCursor([openedView.foundSnapshot.id, endIndex, resolvedQuery.revision ?? null]),
+        }),
       };
     });
   }
@@ -178,9 +189,9 @@ export class KeysService {
       const isKeyVisible = isVisibleTo(caller, decodeLatin1(keyBytes));
       const [oldestSnapshot] = summaries;
       const canReadKeyHistory = isKeyVisible && oldestSnapshot !== undefined;
-      const { events: keyChanges } = canReadKeyHistory
+      const { events: keyChanges, omissions } = canReadKeyHistory
         ? await readKeyHistory({ cluster, summaries, signal }, keyBytes)
-        : { events: [] };
+        : { events: [], omissions: [] };
       if (keyChanges.length === 0)
         throw noSuchKeyError(formatKey(decodeLatin1(keyBytes)), `any snapshot of ${foundSnapshot.cluster}`);
       const items = keyChanges.slice(-MAX_HISTORY_ITEMS).reverse().map(toHistoryItem);
@@ -189,6 +200,7 @@ export class KeysService {
         cluster: foundSnapshot.cluster,
         store: foundSnapshot.store,
         items,
+        ...(omissions.length > 0 && { omissions: [...omissions] }),
       };
     } finally {
       releaseSlot();

@@ -10,11 +10,11 @@ import {
 import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type Resource } from '@etcd-kloset/kubernetes';
 import { type Principal, BOOT, type Boot } from '@etcd-kloset/platform';
-import { requireUnambiguousLatest, requireRevisionInSnapshot } from '@etcd-kloset/restore';
+import { requireRevisionInSnapshot } from '@etcd-kloset/restore';
 import { isStorageError } from '@etcd-kloset/storage';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
-import { decodeQueryBytes, LATEST } from '../contract/common.ts';
+import { decodeQueryBytes } from '../contract/common.ts';
 import { type FoundSnapshot } from '../contract/routes/snapshots.ts';
 import { tooManyReadsError } from '../http/concurrency-limits.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
@@ -29,7 +29,7 @@ import { type CachedView, restrictView, KeyViewCache } from './key-view-cache.ts
 import { noteAccess } from '../request-access.ts';
 
 export interface ViewQuery extends SnapshotScope {
-  /** An id, or `latest`. */
+  /** An id. `RestorePointsService` resolves `latest`. */
   readonly snapshot: string;
   readonly revision?: number | undefined;
 }
@@ -69,7 +69,6 @@ export class SnapshotReaderService {
     const foundSnapshot = await this.finder.find(caller, snapshot, scope);
     try {
       const cachedView = await this.keyViews.open(foundSnapshot, revision);
-      if (snapshot === LATEST) await requireUnambiguousLatest(cachedView.snapshot);
       return await work({
         foundSnapshot,
         cachedView,

@@ -48,7 +48,7 @@ export class MaintenanceService {
     return this.readStatus(store);
   }
 
-  /** Queues a test restore of the latest snapshot, or of a restore point. */
+  /** Queues a test restore of the newest stored write, or of a restore point. */
   async queueDrill(
     caller: Principal,
     clusterName: string,

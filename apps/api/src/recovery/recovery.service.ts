@@ -129,7 +129,7 @@ export class RecoveryService {
   ): Promise<LookCommandsView> {
     rejectRevisionWithTime(request.revision, request.time);
     rejectRevisionWithTime(request.beforeRevision, request.beforeTime);
-    const query = await this.#extendDiffToNewestWrite(caller, snapshot, request);
+    const query = await this.#startDiffInCurrentTimeline(caller, snapshot, request);
     const baseSnapshotReference =
       query.revision === undefined
         ? snapshot
@@ -151,7 +151,7 @@ export class RecoveryService {
     } = query;
     const hasNoComparisonPoint =
       oldSnapshotReference === undefined && beforeRevision === undefined && beforeTime === undefined;
-    const snapshotIdOrLatest = time === undefined ? foundSnapshot.id : snapshot;
+    const snapshotIdOrLatest = revision === undefined ? snapshot : foundSnapshot.id;
     const commands = buildInspectCommands(foundSnapshot, storeDescription, {
       key: decodeQueryBytes(query.key, base64),
       prefix: decodeQueryBytes(query.prefix, base64),
@@ -170,11 +170,8 @@ export class RecoveryService {
     return { snapshot: foundSnapshot.id, cluster: foundSnapshot.cluster, store: storeView, commands };
   }
 
-  /**
-   * Makes a comparison from a time to `latest` end at the newest stored write, because the latest snapshot may be older
-   * than that time. If the time precedes the current timeline, the comparison starts at its oldest snapshot.
-   */
-  async #extendDiffToNewestWrite(
+  /** A comparison from a time to `latest` starts at the oldest snapshot of the current timeline, if the time precedes it. */
+  async #startDiffInCurrentTimeline(
     caller: Principal,
     snapshot: string,
     query: InspectionQuery,
@@ -188,15 +185,10 @@ export class RecoveryService {
       return query;
     const { cluster, store } = await this.finder.find(caller, LATEST, query);
     const { ranges: restorableRanges } = await this.restorePoints.readCatalog({ cluster, store });
-    const currentTimelineRanges = restorableRanges.filter(({ isCurrentTimeline }) => isCurrentTimeline);
-    const oldestSnapshot = currentTimelineRanges[0]?.snapshots[0];
+    const oldestSnapshot = restorableRanges.find(({ isCurrentTimeline }) => isCurrentTimeline)?.snapshots[0];
     if (oldestSnapshot === undefined) return query;
     const predatesCurrentTimeline = beforeTime !== 'now' && beforeTime < new Date(oldestSnapshot.time);
-    return {
-      ...query,
-      revision: currentTimelineRanges.at(-1)!.to,
-      ...(predatesCurrentTimeline && { before: oldestSnapshot.id, beforeTime: undefined }),
-    };
+    return predatesCurrentTimeline ? { ...query, before: oldestSnapshot.id, beforeTime: undefined } : query;
   }
 }
 

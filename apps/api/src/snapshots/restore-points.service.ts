@@ -40,7 +40,7 @@ export class RestorePointsService {
   @Inject(SnapshotFinderService) private readonly finder!: SnapshotFinderService;
 
   /**
-   * Replaces a time by its revision, and `latest` by the base snapshot. A response header says how exact the time is.
+   * Replaces `latest` and a time by a base snapshot and a revision. A response header says how exact the time is.
    *
    * @throws what {@link find} throws
    */
@@ -50,11 +50,7 @@ export class RestorePointsService {
     response: Response,
   ): Promise<Omit<Query, 'time'>> {
     const { time, ...queryWithoutTime } = query;
-    if (
-      time === undefined &&
-      (queryWithoutTime.revision === undefined || queryWithoutTime.snapshot !== LATEST)
-    )
-      return queryWithoutTime;
+    if (time === undefined && queryWithoutTime.snapshot !== LATEST) return queryWithoutTime;
     const {
       snapshot,
       store,

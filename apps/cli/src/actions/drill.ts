@@ -1,7 +1,13 @@
-import { isKlosetError } from '@etcd-kloset/errors';
+import { findOfferedPoint, isKlosetError } from '@etcd-kloset/errors';
 import { listClusters, type KeyRing, type Store } from '@etcd-kloset/kloset';
-import { drillSnapshot, findDrillTools, type DrillResult } from '@etcd-kloset/drill';
-import { requireUnambiguousLatest } from '@etcd-kloset/restore';
+import {
+  type DrillOptions,
+  drillSnapshot,
+  type DrillTools,
+  findDrillTools,
+  type DrillResult,
+} from '@etcd-kloset/drill';
+import { drillLatest } from '@etcd-kloset/tasks';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type drillOptions } from '../commands/drill.ts';
 import { toErrorDocument } from '../output/failure.ts';
@@ -29,41 +35,11 @@ export const drill: Action<typeof drillOptions> = async (invocation) => {
       );
     for (const name of clusterNames) {
       try {
-        const [referenceArgument = 'latest'] = invocation.arguments;
-        const restorePointOptions = { ...options, cluster: name };
-        const { reference, revision } = await resolveRestorePoint(
-          { store, ring },
-          referenceArgument,
-          restorePointOptions,
-          invocation,
-        );
-        const {
-          cluster,
-          id,
-          doubt: snapshotChoiceWarning,
-          content: recordContent,
-        } = await findNamedSnapshot(store, ring, reference, name);
-        if (snapshotChoiceWarning !== undefined) report.warn(snapshotChoiceWarning);
-        // A real recovery would refuse an ambiguous `latest`, so the drill does too. An unreadable record is
-        // left for the drill to report.
-        if (reference === 'latest' && recordContent !== undefined)
-          await requireUnambiguousLatest({ cluster, ...recordContent });
-        report.note(`drill of ${id}${name === undefined ? '' : ` of ${name}`}`);
-        const result = await drillSnapshot(cluster, id, {
-          tools: etcdTools,
-          revision,
-          temporaryFolder: options.tempDir,
-          probe:
-            options.probe === undefined
-              ? undefined
-              : { command: options.probe, timeoutMs: options.probeTimeout },
-          record: options.record,
-          progress: report.progress,
-          note: report.note,
-          warn: report.warn,
-          signal,
-        });
-        drillOutcomes.push({ cluster: await findClusterName(store, ring, cluster.id), ...result });
+        const outcome = await drillCluster({ store, ring }, name, etcdTools, invocation);
+        // A thrown refusal ends with the command that names the offered restore point.
+        if (clusterNames.length === 1 && findOfferedPoint(outcome.failure) !== undefined)
+          throw outcome.failure!;
+        drillOutcomes.push(outcome);
       } catch (error) {
         // An error for one cluster must not prevent the drills of the others.
         if (clusterNames.length === 1 || signal.aborted || !isKlosetError(error) || error.retryable)
@@ -82,6 +58,41 @@ export const drill: Action<typeof drillOptions> = async (invocation) => {
 /** The result of one drill. If the drill could not start, only `failure` is set. */
 type DrillOutcome = { readonly cluster: string } & Partial<DrillResult> &
   Pick<DrillResult, 'passed' | 'failure'>;
+
+async function drillCluster(
+  { store, ring }: { readonly store: Store; readonly ring: KeyRing },
+  name: string | undefined,
+  tools: DrillTools,
+  invocation: DrillInvocation,
+): Promise<DrillOutcome> {
+  const { options, report, signal } = invocation;
+  const [referenceArgument = 'latest'] = invocation.arguments;
+  const drillOptions: DrillOptions = {
+    tools,
+    temporaryFolder: options.tempDir,
+    probe:
+      options.probe === undefined ? undefined : { command: options.probe, timeoutMs: options.probeTimeout },
+    record: options.record,
+    progress: report.progress,
+    note: report.note,
+    warn: report.warn,
+    signal,
+  };
+  const isNewestWrite = referenceArgument === 'latest' && (options.revision ?? options.time) === undefined;
+  const { reference, revision } = isNewestWrite
+    ? { reference: referenceArgument, revision: undefined }
+    : await resolveRestorePoint(
+        { store, ring },
+        referenceArgument,
+        { ...options, cluster: name },
+        invocation,
+      );
+  const { cluster, id } = await findNamedSnapshot(store, ring, reference, name);
+  const clusterName = await findClusterName(store, ring, cluster.id);
+  if (isNewestWrite) return { cluster: clusterName, ...(await drillLatest(cluster, drillOptions))! };
+  report.note(`drill of ${id} of ${clusterName}`);
+  return { cluster: clusterName, ...(await drillSnapshot(cluster, id, { ...drillOptions, revision })) };
+}
 
 /**
  * Returns the names of the clusters to drill. `undefined` stands for whichever cluster has the named
@@ -112,6 +123,7 @@ function toDrillDocument({ cluster, snapshot, passed, failure, ...result }: Dril
     confirmedBy: result.confirmedBy ?? null,
     proof: result.proof ?? null,
     revision: result.revision ?? null,
+    verifiedUpTo: result.verifiedUpTo ?? null,
     keys: result.keys ?? null,
     recoveryMs: result.recoveryMs ?? null,
     stages: result.stages ?? {},
@@ -121,7 +133,12 @@ function toDrillDocument({ cluster, snapshot, passed, failure, ...result }: Dril
   };
 }
 
-function formatVerification({ confirmedBy: verificationMethod, proof, proofReason }: DrillOutcome): string {
+function formatVerification({
+  confirmedBy: verificationMethod,
+  proof,
+  proofReason,
+  verifiedUpTo,
+}: DrillOutcome): string {
   switch (verificationMethod) {
     case undefined:
       return '';
@@ -130,7 +147,9 @@ function formatVerification({ confirmedBy: verificationMethod, proof, proofReaso
         ? ', verified against the members of the cluster'
         : `, as one member had them; the snapshot is unverified${proofReason === undefined ? '' : ` (${proofReason})`}`;
     case 'rows':
-      return ', as they were stored; not verified against any member';
+      return verifiedUpTo === undefined
+        ? ', as they were stored; not verified against any member'
+        : `, verified against etcd's hashes up to revision ${formatCount(verifiedUpTo)}`;
     case 'probe':
       return ', confirmed by the probe';
   }

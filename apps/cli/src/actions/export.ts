@@ -90,6 +90,7 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
     report.answer(
       {
         snapshot: snapshot.summary.id,
+        revision: view.revision,
         folder,
         files: result.files,
         madeAgain: Object.fromEntries(omittedKindCountPairs),

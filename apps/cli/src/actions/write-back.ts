@@ -1,10 +1,13 @@
 import { hash } from 'node:crypto';
+import { collectLeaseTtls } from '@etcd-kloset/change-log';
+import { offerPoint } from '@etcd-kloset/errors';
 import { connectEtcd, type EtcdConnection } from '@etcd-kloset/etcd';
 import {
   clusterByName,
   resolveClusterName,
   KlosetStoreError,
   type SnapshotSummary,
+  readSegmentsAfterSnapshot,
   recordAccess,
   DEFAULT_KEEP_FOR_MS,
 } from '@etcd-kloset/kloset';
@@ -14,6 +17,7 @@ import {
   listChunksForEntries,
   findEntry,
   findFirstKeyWithPrefix,
+  findRevisionBeforeDeletion,
   type KeyChoice,
   type KeyEntry,
   parseKey,
@@ -106,6 +110,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         keyArguments,
         options.prefix === true,
         [snapshotView, liveView],
+        summary.id,
         report.note,
       );
       const backupAndLiveEntryPairs = await findSelectedKeysInBothViews(
@@ -151,7 +156,10 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         options.makePermanent !== true &&
         remainingWritePlan.writes.some(({ backupEntry }) => (backupEntry?.lease ?? 0n) !== 0n);
       const ttlsByLeaseId = attachesLeases
-        ? withShortTtlsForMissingLeases(await readStoredLeaseTtls(snapshot), kubernetesObjectWrites)
+        ? withShortTtlsForMissingLeases(
+            await readLeaseTtls(snapshot, snapshotView.revision, signal),
+            kubernetesObjectWrites,
+          )
         : undefined;
       const writeBackContext = {
         snapshotView,
@@ -184,6 +192,10 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
       if (options.dryRun === true || remainingWritePlan.writes.length === 0) {
         await closeDeletions();
         report.answer(buildJsonResult(writeBackContext), () => previewText);
+        if (isNewestWrite(invocation) && fullWritePlan.same === backupAndLiveEntryPairs.length)
+          report.note(
+            '`latest` is the newest stored write, so it may include the mistake. `etcd-kloset restore-points PREFIX` finds the revision before it, for --revision',
+          );
         return options.dryRun === true || isPlanComplete ? 0 : PARTIAL_SUCCESS;
       }
       await requireUserConfirmation(invocation, previewText, 'write-back.not-agreed');
@@ -240,6 +252,18 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
   });
 };
 
+/** The change log has the TTLs of the leases that were granted after the snapshot. */
+async function readLeaseTtls(
+  snapshot: OpenedSnapshot,
+  revision: number,
+  signal: AbortSignal,
+): Promise<ReadonlyMap<bigint, number>> {
+  const { cluster, summary } = snapshot;
+  const segments =
+    revision > summary.revision ? await readSegmentsAfterSnapshot(cluster, summary, signal) : [];
+  return new Map([...collectLeaseTtls(segments, revision), ...(await readStoredLeaseTtls(snapshot))]);
+}
+
 /**
  * Whether a KEY argument selects only keys that are skipped because of their leases. The user then meant these keys,
  * unlike the locks among the other keys of a folder.
@@ -261,18 +285,18 @@ function hasSelectorOfOnlySkippedKeys(
   });
 }
 
+function isNewestWrite({ arguments: [reference], options }: WriteBackInvocation): boolean {
+  return reference === 'latest' && options.revision === undefined && options.time === undefined;
+}
+
 /**
  * Rejects snapshots that may be read but must not be written back: an incomplete one, and a `latest` that is
  * the backup of an earlier write-back.
  */
-function requireUsableSourceSnapshot(
-  snapshot: OpenedSnapshot,
-  { arguments: [snapshotReference], options }: WriteBackInvocation,
-): void {
+function requireUsableSourceSnapshot(snapshot: OpenedSnapshot, invocation: WriteBackInvocation): void {
   const { id } = snapshot.summary;
-  const sourceSnapshotId = readBackupLabels(snapshot.summary, options).of;
-  const isPointUnspecified = options.revision === undefined && options.time === undefined;
-  if (snapshotReference === 'latest' && isPointUnspecified && sourceSnapshotId !== undefined) {
+  const sourceSnapshotId = readBackupLabels(snapshot.summary, invocation.options).of;
+  if (isNewestWrite(invocation) && sourceSnapshotId !== undefined) {
     throw new CliError(
       'write-back.latest',
       `the latest snapshot, ${id}, is the backup that was taken before a write-back from ${sourceSnapshotId}`,
@@ -402,6 +426,7 @@ async function resolveKeyArguments(
   words: readonly string[],
   isPrefix: boolean,
   views: readonly [then: KeyView, now: KeyView],
+  snapshotId: string,
   note: (sentence: string) => void,
 ): Promise<KeyChoice[]> {
   const keySelectors: KeyChoice[] = [];
@@ -418,7 +443,16 @@ async function resolveKeyArguments(
       (await existsInAnyView(views, (view) => findFirstKeyWithPrefix(view, folderPrefix)))
     ) {
       keySelectors.push({ key: folderPrefix, isPrefix: true });
-    } else throw noSuchKeyError(keyArgument, views);
+    } else {
+      const [requestedKey, requestedFolder] = [decodeLatin1(key), decodeLatin1(folderPrefix)];
+      const beforeDeletion = await findRevisionBeforeDeletion(
+        views[0],
+        (each) => each === requestedKey || each.startsWith(requestedFolder),
+      );
+      throw beforeDeletion === undefined
+        ? noSuchKeyError(keyArgument, views)
+        : deletedKeyError(keyArgument, snapshotId, beforeDeletion.revision);
+    }
   }
   return keySelectors;
 }
@@ -429,6 +463,17 @@ async function existsInAnyView(
 ): Promise<boolean> {
   for (const view of views) if ((await find(view)) !== undefined) return true;
   return false;
+}
+
+function deletedKeyError(keyArgument: string, snapshot: string, revision: number): CliError {
+  return new CliError(
+    'write-back.no-such-key',
+    `the restore point includes the deletion of ${JSON.stringify(keyArgument)}, which began at revision ${revision + 1}`,
+    {
+      advice: `To restore the state before the deletion, name revision ${revision}.`,
+      context: offerPoint({ snapshot, revision }),
+    },
+  );
 }
 
 function noSuchKeyError(keyArgument: string, [snapshotView]: readonly [KeyView, KeyView]): CliError {

@@ -47,7 +47,7 @@ export const diffOptions = {
 } as const;
 
 const sideDescription =
-  '`latest`, a snapshot id or id prefix, `live`, a snapshot file, or an etcd data directory';
+  '`latest` for the newest stored write, a snapshot id or id prefix, `live`, a snapshot file, or an etcd data directory';
 
 export const diff = defineCommand({
   name: 'diff',

@@ -43,7 +43,7 @@ export const drillOptions = {
 export const drill = defineCommand({
   name: 'drill',
   about: 'run a test restore and measure how long it takes',
-  details: `Restores the snapshot into a private folder, starts an etcd on it that listens only on this
+  details: `Restores the data into a private folder, starts an etcd on it that listens only on this
 machine, and compares its keys and its HashKV with the backup. Everything is removed afterwards. Needs the
 owner key, and the etcd and etcdutl versions that the cluster runs. The test etcd has no authentication, so
 use a machine without other users.

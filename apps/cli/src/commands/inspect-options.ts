@@ -16,11 +16,7 @@ export const inspectOptions = {
   ...storeOption,
   ...apiOptions,
   ...clusterOption,
-  revision: valueOption(
-    'N',
-    "use the state at this etcd revision (default: the snapshot's last revision; see `restore-points`)",
-    parseWholeNumber,
-  ),
+  revision: valueOption('N', 'use the state at this etcd revision (see `restore-points`)', parseWholeNumber),
   ...timeOption,
   ...thawOptions,
   ...cacheOptions,

@@ -36,7 +36,7 @@ export const log = defineCommand({
   details: `Lists each version with its changes, the newest last. A snapshot also contains the versions
 written since etcd's last compaction. With continuous backup, all versions are listed with their write
 times; otherwise each is dated by the snapshots before and after it. The exit code is 5 if a snapshot is
-opaque or has lost rows, or if a part of the change log cannot be read.`,
+opaque, contradicted or incomplete, or if a part of the change log cannot be read.`,
   arguments: [
     {
       name: 'KEY',

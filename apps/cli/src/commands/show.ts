@@ -11,7 +11,7 @@ import { defineCommand, type Argument } from './command.ts';
 
 export const snapshotArgument: Argument = {
   name: 'SNAPSHOT',
-  about: '`latest`, a snapshot id or an id prefix',
+  about: 'a snapshot id, an id prefix, or `latest` for the newest stored write',
   completes: 'nothing',
 };
 
@@ -30,7 +30,12 @@ export const show = defineCommand({
   about: 'show the details of a snapshot',
   details: `With the owner key, it also counts the keys, rows and bytes under each prefix, such as
 /registry/pods. It decrypts no values.`,
-  arguments: [snapshotArgument],
+  arguments: [
+    {
+      ...snapshotArgument,
+      about: 'a snapshot id, an id prefix, or `latest` for the last snapshot, verified or not',
+    },
+  ],
   options: showOptions,
   examples: [
     {

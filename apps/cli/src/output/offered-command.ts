@@ -17,15 +17,23 @@ export function formatOfferedCommand(
   const point = findOfferedPoint(error);
   if (point === undefined) return undefined;
   const { snapshot, revision, time } = point;
-  const format = (args: readonly string[], flags: readonly string[]): string => {
-    const allFlags = [...flags, ...copyCommandLineOptionsExcept(options, words, ['revision', 'time'])];
+  const format = (
+    args: readonly string[],
+    flags: readonly string[],
+    replaced = ['revision', 'time'],
+  ): string => {
+    const allFlags = [...flags, ...copyCommandLineOptionsExcept(options, words, replaced)];
     const hasDash = args.some((each) => each.startsWith('-'));
     return `  ${formatShellCommand([PROGRAM, name, ...(hasDash ? [...allFlags, '--', ...args] : [...args, ...allFlags])])}`;
   };
   if (name === 'diff') {
-    const side = positional.slice(0, 2).findIndex((each) => /^latest(@\d+)?$/.test(each));
+    // The newest write is the likelier one to be refused, and `--time` and `--revision` apply only to the first side.
+    const side =
+      positional[1] === 'latest'
+        ? 1
+        : positional.slice(0, 2).findIndex((each) => /^latest(@\d+)?$/.test(each));
     const named = revision === undefined ? snapshot : `${snapshot}@${revision}`;
-    return side === -1 ? undefined : format(positional.with(side, named), []);
+    return side === -1 ? undefined : format(positional.with(side, named), [], side === 0 ? undefined : []);
   }
   if (firstArgument?.name.includes('SNAPSHOT') !== true || !('revision' in options)) return undefined;
   return format(

@@ -1,12 +1,6 @@
 import { type KeyRing, type Store } from '@etcd-kloset/kloset';
-import {
-  findNewestWriteAfterSnapshot,
-  listSnapshotWarnings,
-  resolveRestorePoint as resolveInCatalog,
-  type TargetTime,
-} from '@etcd-kloset/catalog';
-import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
-import { describeNewerWrites, describeRevisionAtTime } from '@etcd-kloset/restore-plan';
+import { resolveRestorePoint as resolveInCatalog, type TargetTime } from '@etcd-kloset/catalog';
+import { describeRevisionAtTime } from '@etcd-kloset/restore-plan';
 import { type Report } from '../output/report.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -36,7 +30,7 @@ export function rejectRevisionWithTime({ revision, time }: Omit<RestorePointOpti
 }
 
 /**
- * Resolves `--time` to a revision, and `latest` to the snapshot from which that revision can be restored.
+ * Resolves `latest` and `--time` to a base snapshot and a revision.
  *
  * @throws UsageError; SnapshotOperationError `moment.*`
  */
@@ -48,7 +42,7 @@ export async function resolveRestorePoint(
 ): Promise<ResolvedRestorePoint> {
   rejectRevisionWithTime({ revision, time });
   const isLatest = reference === 'latest';
-  if (time === undefined && (revision === undefined || !isLatest)) return { reference, revision };
+  if (time === undefined && !isLatest) return { reference, revision };
   const restorePoint = await resolveInCatalog(
     { store, ring },
     { reference, cluster: clusterName, revision, time },
@@ -58,14 +52,4 @@ export async function resolveRestorePoint(
   if (restorePoint.at !== undefined && time !== undefined)
     report.note(describeRevisionAtTime(time, restorePoint.at, isLatest));
   return { reference: restorePoint.snapshot, revision: restorePoint.revision };
-}
-
-/** Warns if the change log holds writes that are newer than the snapshot, because reading only the snapshot misses them. */
-export async function warnAboutNewerChanges(
-  snapshot: OpenedSnapshot,
-  { report, signal }: Context,
-): Promise<void> {
-  (await listSnapshotWarnings(snapshot)).forEach(report.warn);
-  const newestWrite = await findNewestWriteAfterSnapshot(snapshot, signal);
-  if (newestWrite !== undefined) report.warn(describeNewerWrites(newestWrite));
 }

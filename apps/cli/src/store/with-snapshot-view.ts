@@ -1,7 +1,15 @@
+import { listSnapshotWarnings } from '@etcd-kloset/catalog';
 import { type KeyView, viewSnapshot } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { listSnapshotChunks, planThaw, type ThawPlan, type WantedChunks } from '@etcd-kloset/restore';
-import { type Cluster, describeLoss, type KeyRing, type Store, withAccessRecord } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  describeLoss,
+  isContradicted,
+  type KeyRing,
+  type Store,
+  withAccessRecord,
+} from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { type ExitCode, type Invocation } from '../commands/command.ts';
@@ -10,7 +18,7 @@ import { type inspectOptions } from '../commands/inspect-options.ts';
 import { UsageError } from '../usage-error.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
-import { resolveRestorePoint, warnAboutNewerChanges } from './resolve-restore-point.ts';
+import { resolveRestorePoint } from './resolve-restore-point.ts';
 import { withStore } from './with-store.ts';
 
 type LookInvocation = Invocation<typeof inspectOptions>;
@@ -58,13 +66,13 @@ export async function withSnapshotView(
         invocation.options,
         invocation,
       );
-      const { options, report, signal } = invocation;
+      const { options, report } = invocation;
       return withNamedSnapshotView(
         invocation,
         { store, ring, ...restorePoint },
         async (view, readWithThaw, snapshot) => {
-          if ((options.time ?? options.revision) === undefined)
-            await warnAboutNewerChanges(snapshot, { report, signal });
+          if (reference !== 'latest' && options.time === undefined)
+            (await listSnapshotWarnings(snapshot)).forEach(report.warn);
           return work(view, readWithThaw, snapshot);
         },
       );
@@ -105,6 +113,8 @@ export async function withNamedSnapshotView(
     () => listSnapshotChunks(snapshot, { database: true, attachments: false }),
     () => viewSnapshot(snapshot, { revision, signal }),
   );
+  if (isContradicted(snapshot.summary))
+    report.warn(`snapshot ${id} may have the data of a corrupt member: ${snapshot.summary.proofReason}`);
   const { loss } = snapshot;
   const hasLostRows = loss !== undefined && loss.rows > 0;
   if (hasLostRows)

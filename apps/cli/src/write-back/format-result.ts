@@ -68,7 +68,7 @@ export function formatPreview(writeBackContext: WriteBackContext): string {
     formatFields([
       [
         'from',
-        `${snapshotView.title} of ${summary.cluster}, ${formatTime(summary.time)}, revision ${formatCount(snapshotView.revision)}`,
+        `${snapshotView.title} of ${summary.cluster}, ${formatTime(summary.time)}, ${snapshotView.revision > summary.revision ? 'with the change log up to ' : ''}revision ${formatCount(snapshotView.revision)}`,
       ],
       [
         'into',

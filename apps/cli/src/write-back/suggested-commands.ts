@@ -87,7 +87,7 @@ function buildKeyArguments(keys: readonly string[]): readonly string[] {
 /** Explains how to restore Kubernetes objects through the API server instead. */
 export function formatApiServerAdvice(
   { options, arguments: [, ...keyArguments] }: Pick<WriteBackInvocation, 'options' | 'arguments'>,
-  { snapshotView, summary: { id, cluster }, kubernetesObjectWrites }: WriteBackContext,
+  { snapshotView, summary: { id, cluster, revision }, kubernetesObjectWrites }: WriteBackContext,
 ): string {
   const backedUpObjects = kubernetesObjectWrites.filter(({ backupEntry }) => backupEntry !== undefined);
   const newObjectCount = kubernetesObjectWrites.length - backedUpObjects.length;
@@ -103,9 +103,7 @@ export function formatApiServerAdvice(
     ...buildStoreArguments(options.store),
     ...['--cluster', cluster],
     ...buildOwnerKeyArguments(options),
-    ...(options.revision === undefined && options.time === undefined
-      ? []
-      : ['--revision', String(snapshotView.revision)]),
+    ...(snapshotView.revision === revision ? [] : ['--revision', String(snapshotView.revision)]),
   ];
   const commandLines = getOrExportArgumentLists.map(
     (command) =>

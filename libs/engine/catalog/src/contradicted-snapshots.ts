@@ -1,16 +1,9 @@
 /* Keeps the data of a member that the other members have contradicted out of `latest`. */
-import { type Cluster, planReplay, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type Cluster, isContradicted, planReplay, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { getRevisionRange } from '@etcd-kloset/restore';
 import { refuseLatest } from './refuse-latest.ts';
 import { type Resolved } from './resolve-restore-point.ts';
 import { readRestorePoints } from './restore-point-catalog.ts';
-
-/** Whether the members' hashes differed, and no majority of the voters confirmed the snapshot. */
-export function isContradicted({ proof, hashKV, etcd }: SnapshotSummary): boolean {
-  if (proof !== 'mismatch') return false;
-  const voterCount = Math.max(hashKV.length, etcd.members.filter(({ learner }) => !learner).length);
-  return 2 * hashKV.filter(({ equal }) => equal).length <= voterCount;
-}
 
 /**
  * Moves a point in time from a contradicted base snapshot to another snapshot that reaches its revision.

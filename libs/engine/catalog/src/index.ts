@@ -18,7 +18,6 @@ export {
   type NewestWrite,
 } from './change-log-state.ts';
 export { mayBeFromOtherEtcd } from './abandoned-etcd.ts';
-export { isContradicted } from './contradicted-snapshots.ts';
 export { refuseLatest } from './refuse-latest.ts';
 export { findFollowerLiveness } from './follower-liveness.ts';
 export { findMissingObjectsWarning } from './missing-objects.ts';

@@ -4,6 +4,7 @@ import {
   countDeletedNewerBackups,
   getLastRevision,
   getObservationTimeMs,
+  isContradicted,
   parseIdTime,
   readTimelinesAndAllSegments,
   type SnapshotSummary,
@@ -13,7 +14,6 @@ import {
 import { requireUnambiguousLatest } from '@etcd-kloset/restore';
 import { holdsLastWriteOf } from './abandoned-etcd.ts';
 import { findIntactTimelineEnd, type TimelineEnd } from './change-log-state.ts';
-import { isContradicted } from './contradicted-snapshots.ts';
 import {
   findCurrentTimeline,
   findNewerImport,

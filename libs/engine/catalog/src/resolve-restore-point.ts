@@ -16,6 +16,7 @@ import {
   chooseAndConfirmRestorePoint,
   findSnapshot,
   ignoreObjectError,
+  isContradicted,
   type KeyRing,
   KlosetStoreError,
   readSummary,
@@ -29,7 +30,7 @@ import {
   findAmbiguousLatestWarning,
   requireUnambiguousLatest,
 } from '@etcd-kloset/restore';
-import { isContradicted, replaceContradictedBase } from './contradicted-snapshots.ts';
+import { replaceContradictedBase } from './contradicted-snapshots.ts';
 import { resolveNewestRestorePoint } from './resolve-newest-write.ts';
 import { resolveRestorePointAtRevision } from './resolve-revision.ts';
 import { resolveRestorePointAtTime } from './resolve-time.ts';

@@ -202,6 +202,32 @@ for (const version of testedEtcdVersions()) {
       await test.storage.delete(name);
     });
 
+    it('fails for a snapshot that the members contradicted, at any revision', async () => {
+      const { record, snapshotMap } = await readSnapshot(test.cluster, verifiedSnapshot.id);
+      const id = newTimestampedId(new Date());
+      const [source] = verifiedSnapshot.hashKV;
+      const other = { ...source!, hash: 1, equal: false, source: false };
+      const hashKV = [source!, other, other];
+      const summary = {
+        ...verifiedSnapshot,
+        id,
+        hashKV,
+        proof: 'mismatch',
+        proofReason: 'they differ',
+      } as const;
+      const name = snapshotRecordName(test.cluster.id, id);
+      await test.storage.put(
+        name,
+        encryptRecord(test.ring, test.cluster.id, summary, snapshotMap, record.neededObjects),
+      );
+      for (const revision of [undefined, summary.revision - 1])
+        expect(await runDrill(id, { revision, record: false })).toMatchObject({
+          passed: false,
+          failure: { code: 'drill.not-equal', message: expect.stringContaining('corrupt member') as string },
+        });
+      await test.storage.delete(name);
+    });
+
     describe('of an opaque snapshot', () => {
       /** Imports the database with one extra row at the end of the bucket `key`. */
       const opaque = async (odd: (last: Uint8Array) => Row): Promise<string> => {

@@ -6,6 +6,7 @@ import { type KlosetError } from '@etcd-kloset/errors';
 import { EtcdError } from '@etcd-kloset/etcd';
 import {
   type Cluster,
+  isContradicted,
   KlosetStoreError,
   listClusterObjects,
   readSnapshotWithRepairs,
@@ -22,6 +23,8 @@ import {
 } from '@etcd-kloset/snapshot-io';
 import {
   deriveSnapshotAtRevision,
+  describeVerification,
+  determineVerificationStatus,
   findAmbiguousLatestWarning,
   findLaterCompactRevision,
   buildEtcdutlRestoreArguments,
@@ -76,15 +79,17 @@ export interface DrillResult {
   readonly afterDataLoss?: DrillReport['afterDataLoss'];
   /** Why the drill failed. */
   readonly failure: KlosetError | undefined;
-  readonly confirmedBy: ConfirmedBy | 'probe' | undefined;
+  readonly confirmedBy?: ConfirmedBy | 'probe' | undefined;
   /** Whether the members verified the snapshot when it was taken. Undefined if its record is unreadable. */
-  readonly proof: SnapshotSummary['proof'] | undefined;
-  readonly proofReason: string | undefined;
+  readonly proof?: SnapshotSummary['proof'] | undefined;
+  readonly proofReason?: string | undefined;
+  /** If the change log was replayed, the last revision that etcd's own hashes confirm. */
+  readonly verifiedUpTo?: number | undefined;
   /** The revision of the restored etcd, or undefined if the drill failed before etcd reported it. */
-  readonly revision: number | undefined;
-  readonly keys: number | undefined;
+  readonly revision?: number | undefined;
+  readonly keys?: number | undefined;
   /** The time from the first request to the store until etcd served requests. */
-  readonly recoveryMs: number | undefined;
+  readonly recoveryMs?: number | undefined;
   readonly stages: Readonly<Partial<Record<DrillStage, number>>>;
   readonly etcd: string;
   readonly warnings: readonly string[];
@@ -168,6 +173,7 @@ export async function drillSnapshot(
     failure,
     proof,
     proofReason,
+    verifiedUpTo: partialResult.replay?.verifiedUpTo,
     report: shouldSaveReport ? await saveReport(cluster, report, now(), warn) : undefined,
   };
 }
@@ -178,6 +184,7 @@ interface PartialResult {
   tools?: DrillTools;
   readonly stages: Partial<Record<DrillStage, number>>;
   answer?: EtcdAnswer;
+  replay?: Verification;
   changeLog?: Verification;
   confirmedBy?: DrillResult['confirmedBy'];
 }
@@ -200,7 +207,7 @@ async function runStages(
   const baseSnapshot = { cluster, ...(await readSnapshotWithRepairs({ cluster, id, markers })) };
   partialResult.summary = baseSnapshot.summary;
   const { revision = baseSnapshot.summary.revision } = options;
-  const snapshot =
+  const snapshot: OpenedSnapshot =
     revision === baseSnapshot.summary.revision
       ? baseSnapshot
       : await deriveSnapshotAtRevision(baseSnapshot, revision, signal);
@@ -223,9 +230,16 @@ async function runStages(
     const snapshotFilePath = path.join(workspace.folder, 'snapshot.db');
     const dataDir = path.join(workspace.folder, 'data');
     const memberName = generateMemberName();
-    await runTimedStage('restore', () =>
-      restoreToFile(snapshot, snapshotFilePath, { ...options, bumpRevision: 0, isTemporary: true }),
-    );
+    await runTimedStage('restore', async () => {
+      // The newest writes are nearly always unverified, so the result states that instead of a warning of the restore.
+      const { verify, ...withoutVerification } = snapshot;
+      if (verify !== undefined) partialResult.replay = await determineVerificationStatus(snapshot);
+      await restoreToFile(withoutVerification, snapshotFilePath, {
+        ...options,
+        bumpRevision: 0,
+        isTemporary: true,
+      });
+    });
     partialResult.stages.restore! += Math.round(snapshotOpenDurationMs);
     options.note?.(`${tools.restore.program} ${tools.restore.version} is creating a data directory`);
     await runTimedStage('data-dir', async () => {
@@ -260,12 +274,14 @@ async function runStages(
       }
       partialResult.confirmedBy = await verifyRestoredData(summary, partialResult.answer, restoredRows);
     });
-    await emitRestoreWarnings(snapshot, warn);
+    await emitRestoreWarnings(baseSnapshot, warn);
     await verifyChangeLogAfterSnapshot(baseSnapshot, partialResult, signal);
     if (probe !== undefined)
       await runTimedStage('probe', () =>
         runProbe(probe, buildProbeEnvironment(runningEtcd.endpoint, summary), workspace, signal),
       );
+    // This comes after the probe, with which a user can examine the doubtful data.
+    requireNoContradiction(baseSnapshot.summary, partialResult.replay, revision);
     if (partialResult.confirmedBy === undefined && probe === undefined)
       throw unverifiableOpaqueSnapshotError(id);
     partialResult.confirmedBy ??= 'probe';
@@ -274,6 +290,23 @@ async function runStages(
     await etcdToStop?.stop();
     await workspace.remove();
   }
+}
+
+/** Data that etcd's members or hashes contradict fails the drill, however well it restores. */
+function requireNoContradiction(
+  base: SnapshotSummary,
+  replay: Verification | undefined,
+  revision: number,
+): void {
+  const context = { snapshot: base.id };
+  if (isContradicted(base))
+    throw new SnapshotOperationError(
+      'drill.not-equal',
+      `snapshot ${base.id} can be restored, but it may have the data of a corrupt member: ${base.proofReason}`,
+      { advice: 'Repair the cluster, and take a verified backup.', context },
+    );
+  if (replay?.status === 'mismatch')
+    throw new SnapshotOperationError('drill.not-equal', describeVerification(replay, revision), { context });
 }
 
 /** A drill holds the owner key, which no other service needs, so it also compares the change log with etcd's newest hash. */

@@ -26,7 +26,7 @@ export function saveReport(
  */
 export async function recordTestRestore(
   cluster: Cluster,
-  result: Omit<DrillReport, 'type'> & Required<Pick<DrillReport, 'method'>>,
+  result: Omit<DrillReport, 'type'>,
   warn: Warn,
 ): Promise<string | undefined> {
   const { markers } = await listClusterObjects(cluster);

@@ -69,6 +69,7 @@ export function buildInspectCommands(
         formatKeyArgument(key),
         ...namespaceArguments,
         '--all-versions',
+        ...pointArguments,
         ...sourceArguments,
       ),
       history: formatCommand('log', formatKeyArgument(key), ...namespaceArguments, ...sourceArguments),
@@ -79,7 +80,7 @@ export function buildInspectCommands(
         diff: formatCommand(
           'diff',
           formatDiffSide(before.id, before.revision),
-          formatDiffSide(id, restorePoint.revision),
+          formatDiffSide(reference, restorePoint.revision),
           ...(key === undefined ? prefixArguments : [formatKeyArgument(key)]),
           ...namespaceArguments,
           ...buildRestorePointArguments({ time: before.time }),

@@ -37,15 +37,6 @@ export function describeRevisionAtTime(
   return `at ${formatTime(time.toISOString())} the cluster was at ${revisionText}${nextWriteSuffix}`;
 }
 
-/** The warning for a snapshot that is used without the change log after it. */
-export function describeNewerWrites(newest: NewestWrite, isCommandLine = true): string {
-  const remedy = isCommandLine ? 'add --time now' : 'choose "Newest stored write" (the time "now")';
-  const newerChangesNote = `the change log has newer changes than this snapshot, up to ${formatWriteRevisionAndTime(newest)}`;
-  return newest.unusable === undefined
-    ? `${newerChangesNote}: ${remedy} to include them`
-    : `${newerChangesNote}, but ${newest.unusable}: ${remedy} to include those that can be restored`;
-}
-
 /** The warning for a store whose newest backups are hidden by delete markers. */
 export function describeDeletedBackups(count: number): string {
   return (

@@ -17,7 +17,6 @@ export {
 } from './due-snapshot.ts';
 export {
   readBucketLockDays,
-  runDrillTask,
   runLockTask,
   runPruneTask,
   runRetentionTask,
@@ -27,3 +26,4 @@ export {
 export { runDueTasks, runTask, type TaskRun, type TaskRunner } from './run-due-tasks.ts';
 export { type TaskSettings } from './task-functions.ts';
 export { type MaintenanceTask, TASKS } from './task-table.ts';
+export { drillLatest } from './drill-latest.ts';

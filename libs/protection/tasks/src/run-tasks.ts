@@ -1,5 +1,4 @@
 /* Runs the maintenance tasks, and stores their results. The hosts, the workers and the commands all use this. */
-import { type DrillOptions, type DrillResult, drillSnapshot } from '@etcd-kloset/drill';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import {
   type CheckOptions,
@@ -8,9 +7,7 @@ import {
   type Cluster,
   clusterById,
   describeLongerLock,
-  findLatestEligibleSnapshot,
   type KeyRing,
-  listClusterObjects,
   type RecordedTask,
   recordTaskResult,
   requireLockSupport,
@@ -140,26 +137,4 @@ export function runCheckTask(
     { storage: store.storage },
     { ...options, ring, cluster: id, reads: { allWithinMs: checkWithinMs }, report: true },
   );
-}
-
-/**
- * Test-restores the latest snapshot, and stores the report. A drill of another restore point stores none, because it must
- * not count as a drill of the latest snapshot.
- *
- * @returns undefined if the cluster has no snapshot
- */
-export async function runDrillTask(
-  cluster: Cluster,
-  restorePoint: { readonly snapshot: string; readonly revision?: number | undefined } | undefined,
-  options: Omit<DrillOptions, 'revision' | 'record'>,
-): Promise<DrillResult | undefined> {
-  const snapshotId =
-    restorePoint?.snapshot ??
-    (await findLatestEligibleSnapshot(cluster, await listClusterObjects(cluster, options.signal)))?.id;
-  if (snapshotId === undefined) return undefined;
-  return drillSnapshot(cluster, snapshotId, {
-    ...options,
-    revision: restorePoint?.revision,
-    record: restorePoint === undefined,
-  });
 }

@@ -16,10 +16,10 @@ import {
   withSharedChangeLogReads,
 } from '@etcd-kloset/kloset';
 import { type ForgetOptions, type ForgetPlan, planForget } from '@etcd-kloset/retention';
+import { drillLatest } from './drill-latest.ts';
 import {
   findLockFailure,
   runCheckTask,
-  runDrillTask,
   runLockTask,
   runPruneTask,
   runRetentionTask,
@@ -204,7 +204,7 @@ async function check(
 }
 
 async function drill(cluster: Cluster, { settings, report, signal }: TaskContext): Promise<TaskOutcome> {
-  const result = await runDrillTask(cluster, undefined, {
+  const result = await drillLatest(cluster, {
     tools: await findDrillTools(settings.drill, signal),
     probe: settings.drill!.probe,
     temporaryFolder: settings.temporaryFolder,

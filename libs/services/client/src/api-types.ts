@@ -282,7 +282,7 @@ export interface paths {
     get?: never;
     put?: never;
     /**
-     * Test-restore the latest snapshot of a cluster, or a restore point
+     * Test-restore the newest stored write of a cluster, or a restore point
      * @description A `drill-worker` restores the snapshot, starts a local etcd on it, and verifies its contents. It then emits `drill.passed` or `drill.failed` and updates the cluster’s `status.drill`. A drill of a restore point only emits the event, which includes the `revision`.
      *
      *     Needs the role `operator`.
@@ -1424,7 +1424,7 @@ export interface paths {
     };
     /**
      * List the versions of a key within one snapshot
-     * @description No values are read. Use `/value` with `revision` to read a version.
+     * @description For `latest`, the list includes the change log. No values are read. Use `/value` with `revision` to read a version.
      *
      *     Needs the role `reader`.
      */
@@ -2878,7 +2878,7 @@ export interface components {
       /** @description The newest 20 reports, newest first. */
       items: components['schemas']['DrillReport'][];
       /**
-       * @description The state of the drill of the latest snapshot.
+       * @description The state of the drill of the newest stored write.
        * @enum {string}
        */
       state: 'idle' | 'queued' | 'running';
@@ -6368,6 +6368,8 @@ export interface components {
       cluster: string;
       /** @description Newest first, up to 1,000. */
       items: components['schemas']['KeyMoment'][];
+      /** @description Present if versions may be missing. Each entry names a snapshot or a change-log segment that could not be used. */
+      omissions?: string[];
       /**
        * @description The id of a snapshot.
        * @example 20261124t193145123z-9f86d081
@@ -14750,7 +14752,7 @@ export interface operations {
         noise?: boolean;
         /** @description Only keys with this prefix, such as `/registry/deployments/shop/`. Default: all keys. */
         prefix?: string;
-        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision. */
+        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision, or the newest stored write for `latest`. */
         revision?: number;
         /** @description Includes the values of Secrets, which are otherwise masked. The API key needs `showSecrets`. */
         showSecrets?: boolean;
@@ -15023,7 +15025,7 @@ export interface operations {
         namespace?: string;
         /** @description Only keys with this prefix, such as `/registry/deployments/shop/`. Default: all keys. */
         prefix?: string;
-        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision. */
+        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision, or the newest stored write for `latest`. */
         revision?: number;
         /** @description Includes the values of Secrets, which are otherwise masked. The API key needs `showSecrets`. */
         showSecrets?: boolean;
@@ -15393,7 +15395,7 @@ export interface operations {
         prefix?: string;
         /** @description Lists every key instead of one level. */
         recursive?: boolean;
-        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision. */
+        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision, or the newest stored write for `latest`. */
         revision?: number;
         /** @description The store to use if several have the snapshot. Default: the first reachable one in the configuration. */
         store?: string;
@@ -15519,7 +15521,7 @@ export interface operations {
         key: string;
         /** @description The namespace of an object named as in kubectl. Default: `default`. */
         namespace?: string;
-        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision. */
+        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision, or the newest stored write for `latest`. */
         revision?: number;
         /** @description Includes the values of Secrets, which are otherwise masked. The API key needs `showSecrets`. */
         showSecrets?: boolean;
@@ -15645,7 +15647,7 @@ export interface operations {
         cluster?: string;
         /** @description An etcd key. A key that ends with a slash selects all keys under it. */
         key: string[];
-        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision. */
+        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision, or the newest stored write for `latest`. */
         revision?: number;
         /** @description Includes the values of Secrets, which are otherwise masked. The API key needs `showSecrets`. */
         showSecrets?: boolean;
@@ -15770,7 +15772,7 @@ export interface operations {
         /** @description The `next` value of the previous page. */
         cursor?: string;
         limit?: number;
-        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision. */
+        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision, or the newest stored write for `latest`. */
         revision?: number;
         /** @description The store to use if several have the snapshot. Default: the first reachable one in the configuration. */
         store?: string;
@@ -16817,7 +16819,7 @@ export interface operations {
         key: string;
         /** @description The namespace of an object named as in kubectl. Default: `default`. */
         namespace?: string;
-        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision. */
+        /** @description The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision, or the newest stored write for `latest`. */
         revision?: number;
         /** @description Includes the values of Secrets, which are otherwise masked. The API key needs `showSecrets`. */
         showSecrets?: boolean;

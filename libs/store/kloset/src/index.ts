@@ -290,6 +290,7 @@ export { renewRootCopyAndIdleFlags, renewRootCopyIfDue, removeKeyFiles } from '.
 export { findNewestSnapshot } from './snapshots/find-newest-snapshot.ts';
 export {
   DoubtfulBackupError,
+  isContradicted,
   isVerifiedOrWaived,
   judgeBackup,
   listOutvotedMembers,

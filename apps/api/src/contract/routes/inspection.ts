@@ -111,6 +111,10 @@ const historySchema = z
           .meta({ id: 'KeyMoment' }),
       )
       .meta({ description: 'Newest first, up to 1,000.' }),
+    omissions: z.array(z.string()).optional().meta({
+      description:
+        'Present if versions may be missing. Each entry names a snapshot or a change-log segment that could not be used.',
+    }),
   })
   .meta({ id: 'KeyHistory' });
 export type KeyHistoryView = z.infer<typeof historySchema>;
@@ -167,7 +171,7 @@ const READ_PROBLEMS = [...LOOK, 'redis.full'] as const;
 
 const atRevision = optionalIntegerSchema().meta({
   description:
-    'The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision.',
+    'The revision to read, from the snapshot or the change log after it. Default: the snapshot’s last revision, or the newest stored write for `latest`.',
 });
 const atTime = optionalTimeSchema().meta({
   description:
@@ -296,7 +300,8 @@ export const listKeyVersions = defineRoute({
   path: '/v1/snapshots/{snapshot}/versions',
   tag,
   summary: 'List the versions of a key within one snapshot',
-  description: 'No values are read. Use `/value` with `revision` to read a version.',
+  description:
+    'For `latest`, the list includes the change log. No values are read. Use `/value` with `revision` to read a version.',
   role: 'reader',
   audit: READS_KEYS,
   params: snapshotParams,

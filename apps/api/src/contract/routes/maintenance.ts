@@ -122,7 +122,7 @@ const drillsSchema = z
   .object({
     state: z
       .enum(['idle', 'queued', 'running'])
-      .meta({ description: 'The state of the drill of the latest snapshot.' }),
+      .meta({ description: 'The state of the drill of the newest stored write.' }),
     error: failure.optional().meta({ description: 'Why the last drill could not run at all.' }),
     items: z.array(drillReportSchema).meta({ description: 'The newest 20 reports, newest first.' }),
   })
@@ -162,7 +162,7 @@ export const drillCluster = defineRoute({
   method: 'post',
   path: '/v1/clusters/{cluster}/drill',
   tag,
-  summary: 'Test-restore the latest snapshot of a cluster, or a restore point',
+  summary: 'Test-restore the newest stored write of a cluster, or a restore point',
   description:
     'A `drill-worker` restores the snapshot, starts a local etcd on it, and verifies its contents. It then emits `drill.passed` or `drill.failed` and updates the cluster’s `status.drill`. A drill of a restore point only emits the event, which includes the `revision`.',
   role: 'operator',

@@ -1,6 +1,7 @@
 import { mapConcurrently, mapConcurrentlyInOrder } from '@etcd-kloset/timing';
 import {
   type Cluster,
+  isContradicted,
   isRowLive,
   listClusterObjects,
   type ResolvedSnapshot,
@@ -86,6 +87,10 @@ export async function readKeyHistory(
   })) {
     if (summary.encoding !== 'rows') {
       omissions.push(`snapshot ${summary.id} is stored as an opaque file`);
+      continue;
+    }
+    if (isContradicted(summary)) {
+      omissions.push(`the members contradicted snapshot ${summary.id}`);
       continue;
     }
     if ((permanentLoss?.rows ?? 0) > 0) omissions.push(`snapshot ${summary.id} has lost rows`);

@@ -62,3 +62,10 @@ export function listOutvotedMembers({ proof, hashKV }: Pick<SnapshotSummary, 'pr
   if (proof !== 'proven') return [];
   return hashKV.filter(({ equal }) => !equal).map(({ member, memberId }) => member || memberId);
 }
+
+/** Whether the members' hashes differed, and no majority of the voters confirmed the snapshot. */
+export function isContradicted({ proof, hashKV, etcd }: SnapshotSummary): boolean {
+  if (proof !== 'mismatch') return false;
+  const voterCount = Math.max(hashKV.length, etcd.members.filter(({ learner }) => !learner).length);
+  return 2 * hashKV.filter(({ equal }) => equal).length <= voterCount;
+}
