@@ -105,7 +105,7 @@ describe('services check', () => {
     expect(problems).toContainEqual(expect.objectContaining({ path: 'stores.main.urll', line: 2 }));
   });
 
-  it('rejects a retention rule that keeps nothing, which earlier releases accepted', async () => {
+  it('rejects a retention rule that keeps nothing', async () => {
     await writeFile(at('zero.yaml'), 'stores:\n  main: { url: /m, retention: { keepWithin: 0d } }\n');
     const { code, stdout } = await runCli(['services', 'check', at('zero.yaml')]);
     expect(code).toBe(1);

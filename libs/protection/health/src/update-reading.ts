@@ -31,7 +31,6 @@ import {
   type SnapshotSummary,
   withReadMemo,
   type JournalObject,
-  readConfirmations,
 } from '@etcd-kloset/kloset';
 import { type ObjectInfo } from '@etcd-kloset/storage';
 import {
@@ -245,14 +244,6 @@ async function advance(
     resolveEvidencePolicy(stored, options.overrides).policy.massDeletion,
   );
   if (advanced === undefined) return undefined;
-  // Release 0.4 acknowledges a problem outside the journal.
-  if (problems.some(({ acknowledgement }) => acknowledgement !== undefined)) {
-    const acknowledged = [
-      ...(stored.operations?.acknowledged ?? []),
-      ...(await readConfirmations(cluster, [])).flatMap(({ incidents }) => incidents),
-    ];
-    stored = { ...stored, operations: { ...stored.operations, acknowledged: [...new Set(acknowledged)] } };
-  }
   return {
     ...previous,
     stored: { ...stored, changeLog: advanced.state },

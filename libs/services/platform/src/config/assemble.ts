@@ -1,6 +1,5 @@
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
-import { keepsNothing, type RetentionRules } from '@etcd-kloset/kloset';
 import { type ClusterDefinition, type ClusterTls } from './cluster-definition.ts';
 import {
   type Configuration,
@@ -12,7 +11,6 @@ import { sharedFieldsSchema } from './schema/clusters-schema.ts';
 import { readDerivedSettings } from './schema/derived-settings.ts';
 import { detectStoreKind } from './schema/stores-schema.ts';
 import { type FileConfiguration } from './schema/file-schema.ts';
-import { type RetentionInFile } from './schema/retention-schema.ts';
 import { toRetentionRules } from '@etcd-kloset/kloset/policy-settings';
 import { readDurations } from './schema/policy-settings-schema.ts';
 
@@ -22,7 +20,6 @@ interface AssembleOptions {
   readonly folder: string;
   readonly redis: Pick<RedisConfig, 'url' | 'urlFile' | 'source'>;
   readonly unknownVariables: readonly string[];
-  readonly tolerated: Configuration['tolerated'];
 }
 
 /**
@@ -31,13 +28,7 @@ interface AssembleOptions {
  */
 export function assembleConfiguration(
   fileConfig: FileConfiguration,
-  {
-    file: configFilePath,
-    folder: baseFolder,
-    redis,
-    unknownVariables,
-    tolerated: toleratedProblems,
-  }: AssembleOptions,
+  { file: configFilePath, folder: baseFolder, redis, unknownVariables }: AssembleOptions,
 ): Configuration {
   const toAbsolutePath = (each: string): string => path.resolve(baseFolder, each);
   const { definitions: definitionKeyFiles, controller, workers } = fileConfig;
@@ -46,7 +37,6 @@ export function assembleConfiguration(
     file: configFilePath,
     isFileEmpty: false,
     unknownVariables,
-    tolerated: toleratedProblems,
     redis: {
       ...redis,
       prefix: fileConfig.redis.prefix,
@@ -126,22 +116,14 @@ function toStoreConfig(name: string, store: StoreInFile, resolvePath: Absolute):
     passphraseFile: mapIfDefined(passphraseFile, resolvePath),
     s3: mapIfDefined(s3, (each) => toS3Credentials(each, resolvePath)),
     replicateTo: replicateTo ?? [],
-    retention: mapIfDefined(retention, toRulesOrKeepAll),
+    retention: mapIfDefined(retention, toRetentionRules),
     massDeletion: store.massDeletion,
     retentionFor: retentionByLabels.map(({ labels, ...rules }) => ({
       labels,
-      rules: toRulesOrKeepAll(rules),
+      rules: toRetentionRules(rules),
     })),
     maintenance: { ...readDurations('maintenance', maintenance), paused: maintenance.paused },
   };
-}
-
-/**
- * A policy that would keep nothing is replaced with one that keeps everything. See `Configuration.tolerated`.
- */
-function toRulesOrKeepAll(retention: RetentionInFile): RetentionRules {
-  const rules = toRetentionRules(retention);
-  return keepsNothing(rules) ? { last: -1 } : rules;
 }
 
 function toS3Credentials(s3: NonNullable<StoreInFile['s3']>, resolvePath: Absolute): StoreConfig['s3'] {
@@ -204,7 +186,7 @@ function toClusterDefinition(
     objectiveSeconds: mapIfDefined(readDurations('cluster', cluster).rpo, (ms) => Math.round(ms / 1000)),
     attach: cluster.attach?.map(resolvePath),
     hostFiles: mapIfDefined(cluster.hostFiles, resolvePath),
-    retention: mapIfDefined(cluster.retention, toRulesOrKeepAll),
+    retention: mapIfDefined(cluster.retention, toRetentionRules),
     origin: 'configuration',
   };
 }

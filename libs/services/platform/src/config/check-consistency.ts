@@ -200,14 +200,8 @@ function checkClusters({ clusters = {} }: ValidSections): Finding[] {
   });
 }
 
-/**
- * Finds retention policies that keep nothing, which would leave only the newest snapshot. Earlier releases
- * accepted a zero `keepWithin`, so a service with one still starts, and keeps everything.
- */
-export function findPoliciesThatKeepNothing({
-  stores = {},
-  clusters = {},
-}: ValidSections): (Finding & { readonly isTolerated: boolean })[] {
+/** Finds retention policies that keep nothing, which would leave only the newest snapshot. */
+export function findPoliciesThatKeepNothing({ stores = {}, clusters = {} }: ValidSections): Finding[] {
   const settingPathsAndPolicies: [Finding['path'], RetentionInFile | undefined][] = [
     ...Object.entries(stores).flatMap(
       ([name, { retention, retentionFor = [] }]): typeof settingPathsAndPolicies => [
@@ -225,9 +219,7 @@ export function findPoliciesThatKeepNothing({
   ];
   const message = 'keeps nothing. Add a rule such as keepDaily: 7, or omit it to keep everything.';
   return settingPathsAndPolicies.flatMap(([path, rules]) =>
-    rules === undefined || !keepsNothing(toRetentionRules(rules))
-      ? []
-      : [{ path, message, isTolerated: rules.keepWithin !== undefined }],
+    rules === undefined || !keepsNothing(toRetentionRules(rules)) ? [] : [{ path, message }],
   );
 }
 

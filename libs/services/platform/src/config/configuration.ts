@@ -2,7 +2,6 @@ import { describeRedis } from '@etcd-kloset/jobs/internal';
 import { type DestinationKind } from '@etcd-kloset/jobs/internal';
 import { type RetentionRules, type MassDeletionPolicy } from '@etcd-kloset/kloset';
 import { redactUrl } from '@etcd-kloset/storage';
-import { type Problem } from '../errors.ts';
 import { type ClusterDefinition } from './cluster-definition.ts';
 import { type FileConfiguration } from './schema/file-schema.ts';
 import { type MaintenanceDurations } from './schema/policy-settings-schema.ts';
@@ -33,11 +32,6 @@ export interface Configuration extends Pick<
   readonly workers: WorkersConfig;
   /** Environment variables that look like settings but match none. */
   readonly unknownVariables: readonly string[];
-  /**
-   * Errors that earlier releases accepted. Services start anyway and ignore the setting, but `services check`
-   * fails.
-   */
-  readonly tolerated: readonly Problem[];
 }
 
 export interface RedisConfig extends Pick<File['redis'], 'tls' | 'prefix' | 'allowNoPersistence'> {

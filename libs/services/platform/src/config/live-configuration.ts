@@ -7,7 +7,7 @@ type Listener = (before: Reloadable, after: Reloadable) => void;
 type Reloadable = Pick<Configuration, 'api' | 'clusters' | 'webhooks'>;
 
 /** These properties describe the configuration file and are not settings, so a change to them needs no restart. */
-const NOT_SETTINGS: readonly string[] = ['file', 'isFileEmpty', 'unknownVariables', 'tolerated'];
+const NOT_SETTINGS: readonly string[] = ['file', 'isFileEmpty', 'unknownVariables'];
 
 /** The configuration of a running process. API keys, OpenID groups, webhooks and clusters can be replaced; the rest is fixed. */
 export class LiveConfiguration {

@@ -38,7 +38,6 @@ describe('a configuration', () => {
       file: undefined,
       isFileEmpty: false,
       unknownVariables: [],
-      tolerated: [],
       redis: {
         url: 'redis://127.0.0.1:6379',
         prefix: 'etcd-kloset',

@@ -98,7 +98,6 @@ function validateAndAssemble(
   );
   const parseResult = fileSchema.safeParse(mergedInput);
   const validSections = parseValidSections(mergedInput);
-  const retentionFindings = findPoliciesThatKeepNothing(validSections);
   const findings: Finding[] = [
     ...toFindings(parseResult.error?.issues ?? [], mergedInput, (settingPath) =>
       listAllowedKeysAtPath(schema, settingPath),
@@ -108,7 +107,7 @@ function validateAndAssemble(
       stores: getSection(mergedInput, 'stores'),
       clusters: getSection(mergedInput, 'clusters'),
     }),
-    ...retentionFindings.filter(({ isTolerated }) => !isTolerated),
+    ...findPoliciesThatKeepNothing(validSections),
   ];
   const redisUrlOrFinding = resolveRedisUrl(
     parseResult.data?.redis,
@@ -116,9 +115,6 @@ function validateAndAssemble(
     baseFolder,
   );
   if ('message' in redisUrlOrFinding) findings.push(redisUrlOrFinding);
-  const toleratedProblems = retentionFindings
-    .filter(({ isTolerated }) => isTolerated)
-    .map((finding) => addSourceLocationToFinding(finding, parsedYaml, envVariableBySettingPath));
   const variableProblems = parsedYaml?.variables ?? [];
   const problems = [
     ...variableProblems,
@@ -129,13 +125,12 @@ function validateAndAssemble(
     ...findRemovedVariables(environment),
   ];
   if (!parseResult.success || 'message' in redisUrlOrFinding || problems.length > 0)
-    throw invalidConfigurationError(file, [...problems, ...toleratedProblems]);
+    throw invalidConfigurationError(file, problems);
   return assembleConfiguration(parseResult.data, {
     file,
     folder: baseFolder,
     redis: redisUrlOrFinding,
     unknownVariables: findUnknownVariables(envOverridableSettings, Object.keys(environment)),
-    tolerated: toleratedProblems,
   });
 }
 

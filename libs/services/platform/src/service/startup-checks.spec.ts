@@ -43,31 +43,20 @@ it('an empty configuration file is refused by services that need one, and the ot
   }
 });
 
-it('a retention policy that keeps nothing makes services warn and keep everything, and fails the configuration check', () => {
-  const config = buildConfigurationFromObject({
-    stores: {
-      main: {
-        url: '/srv/etcd',
-        retention: { keepWithin: '0d' },
-        retentionFor: [{ labels: { a: 'b' }, keepWithin: '0h', keepLast: 0 }],
+it('a retention policy that keeps nothing is a mistake wherever it is', () => {
+  const build = () =>
+    buildConfigurationFromObject({
+      stores: {
+        main: {
+          url: '/srv/etcd',
+          retention: { keepWithin: '0d' },
+          retentionFor: [{ labels: { a: 'b' }, keepWithin: '0h', keepLast: 0 }],
+        },
+        other: { url: '/srv/other', retention: { keepWithin: '0d', keepDaily: 7 } },
       },
-      other: { url: '/srv/other', retention: { keepWithin: '0d', keepDaily: 7 } },
-    },
-    clusters: { own: { store: 'other', endpoints: ['h:1'], retention: { keepWithin: '0y0m0d' } } },
-  });
-  const { main, other } = config.stores;
-  const rules = [main!.retention, main!.retentionFor[0]!.rules, config.clusters['own']!.retention];
-  expect(rules).toEqual([{ last: -1 }, { last: -1 }, { last: -1 }]);
-  expect(other!.retention).toMatchObject({ daily: 7 });
-  expect(() => requireUsableConfigurationFile(config, 'store-keeper')).not.toThrow();
-  const reported = collectWarnings('store-keeper', {}, config).filter(({ msg }) =>
-    msg.includes('keeps nothing'),
-  );
-  const places = ['stores.main.retention', 'stores.main.retentionFor[0]', 'clusters.own.retention'];
-  expect(reported.map(({ msg }) => msg)).toEqual(
-    places.map((place) => expect.stringContaining(`everything is kept. ${place} keeps nothing`) as string),
-  );
-  expect(() => requireUsableConfigurationFile(config)).toThrow('The configuration has 3 mistakes:');
+      clusters: { own: { store: 'other', endpoints: ['h:1'], retention: { keepWithin: '0y0m0d' } } },
+    });
+  expect(build).toThrow('The configuration has 3 mistakes:');
 });
 
 it('clusters whose names look the same are reported', () => {

@@ -1,5 +1,5 @@
 import { type Configuration } from '../config/configuration.ts';
-import { invalidConfigurationError, formatProblem } from '../errors.ts';
+import { invalidConfigurationError } from '../errors.ts';
 import { findLookAlikeNames } from '../config/cluster-definition.ts';
 import { listScheduleWarnings } from '../config/schedule-warning.ts';
 import { type Boot, type ServiceName } from './boot.ts';
@@ -10,22 +10,14 @@ const EMPTY_FILE_MESSAGE =
   'The file is empty, which suggests a failed copy. To use only the defaults, put a comment into it.';
 
 /**
- * Rejects an empty configuration file, except for the services that work with defaults alone. If `service`
- * is undefined, as in `services check`, it also rejects the errors that services tolerate because earlier
- * releases accepted them.
+ * Rejects an empty configuration file, except for the services that work with defaults alone.
  *
  * @throws PlatformError `config.invalid`
  */
 export function requireUsableConfigurationFile(
-  {
-    file,
-    isFileEmpty,
-    tolerated: toleratedProblems,
-  }: Pick<Configuration, 'file' | 'isFileEmpty' | 'tolerated'>,
+  { file, isFileEmpty }: Pick<Configuration, 'file' | 'isFileEmpty'>,
   service?: ServiceName,
 ): void {
-  if (service === undefined && toleratedProblems.length > 0)
-    throw invalidConfigurationError(file, toleratedProblems);
   if (service !== 'chunk-worker' && service !== 'embedded')
     requireNonEmptyConfigurationFile({ file, isFileEmpty });
 }
@@ -41,10 +33,6 @@ export function requireNonEmptyConfigurationFile({
 
 /** Logs the likely mistakes in the parts of a configuration that can be reloaded. */
 export function logConfigurationWarnings(config: Configuration, log: Boot['log']): void {
-  for (const problem of config.tolerated)
-    log.warn(`A retention policy is ignored, so everything is kept. ${formatProblem(problem)}`, {
-      configuration: config.file,
-    });
   for (const cluster of Object.values(config.clusters))
     for (const reason of listScheduleWarnings(cluster))
       log.warn('The schedule of a cluster is probably a mistake.', { cluster: cluster.name, reason });
