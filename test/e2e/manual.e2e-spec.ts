@@ -126,7 +126,7 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
     await expectOnPage('check', 'repair', 'repair --from /srv/offsite --yes');
     await expectOnPage('check', 'intact', 'check');
     rmSync(path.join(folder, 'srv/offsite', chunk!));
-    await expectOnPage('check', 'loss', 'repair --store /srv/offsite --yes');
+    await expectOnPage('check', 'loss', 'repair --store /srv/offsite --yes', 5);
   });
 
   it('restore a key', async () => {

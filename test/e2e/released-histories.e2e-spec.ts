@@ -33,11 +33,12 @@ describe('the histories that version 0.2 stored', () => {
   const get = (cluster: string, ...point: string[]): Promise<CommandResult> =>
     run(cluster, 'get', 'latest', 'k', ...point);
 
-  /** Runs a repair that must exit with 0. @returns the losses that it reports */
+  /** Runs a repair that must exit with 5 after a loss, and otherwise with 0. @returns the losses that it reports */
   async function repair(...options: string[]): Promise<string[]> {
     const { code, stdout } = await run('lost-segment', 'repair', ...options, '--yes', '--json');
-    expect(code).toBe(0);
-    return (JSON.parse(stdout) as { losses: { text: string }[] }).losses.map(({ text }) => text);
+    const { losses } = JSON.parse(stdout) as { losses: { text: string }[] };
+    expect(code).toBe(losses.length === 0 ? 0 : 5);
+    return losses.map(({ text }) => text);
   }
 
   // The follower was paused during five writes, a backup, and a rollback to before them. Revision 5 is the first write after that.

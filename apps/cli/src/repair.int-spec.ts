@@ -137,7 +137,7 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     await program.runAndParseJson(['repair', ...owner, '--yes']);
     expect(await backUp()).toBe(0);
     lose('chunks', SHARED_ROWS);
-    await program.runAndParseJson(['repair', ...owner, '--yes']);
+    expect((await program.run(['repair', ...owner, '--yes'])).code).toBe(5);
     expect(await backUp()).toBe(26);
     const { done } = await program.runAndParseJson<RepairDocument>(['repair', ...owner, '--yes']);
     expect(done.map((step) => step.do)).toEqual([
@@ -151,7 +151,7 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
   it('copies a repaired store without a key, including replacement objects and recorded losses', async () => {
     lose('tables');
     lose('chunks', SHARED_ROWS);
-    await program.runAndParseJson(['repair', ...owner, '--yes']);
+    expect((await program.run(['repair', ...owner, '--yes'])).code).toBe(5);
     await program.runAndParseJson(['init', at('other'), '--copy-keys-from', at('store')]);
     await program.runAndParseJson(['copy', '--from', at('store'), '--to', at('other')]);
     const [here, there] = await Promise.all(
@@ -190,12 +190,12 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     async (_, digest, expectedMessage, expectedWarning) => {
       lose('chunks', digest);
       expect(await program.run(['repair', ...owner, '--yes'])).toMatchObject({
-        code: 0,
+        code: 5,
         stdout: expect.stringMatching(/\d snapshots? could not be repaired; take a backup/) as string,
         stderr: expect.stringContaining('PERMANENTLY LOST') as string,
       });
       expect(await program.run(['repair', ...owner, '--quiet'])).toMatchObject({
-        code: 0,
+        code: 5,
         stdout: 'nothing was repaired, and the recorded losses remain\n',
         stderr: expect.stringContaining(`prod: snapshot ${SECOND} is incomplete`) as string,
       });

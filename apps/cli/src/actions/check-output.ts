@@ -40,6 +40,7 @@ export function toCheckDocument(result: CheckResult, names: ClusterNames) {
       clusterName: (cluster !== undefined && names.get(cluster)) || null,
     })),
     warnings,
+    skipped: result.skipped,
     objects: objectCount,
     bytes,
     clusters,
@@ -143,7 +144,7 @@ export function formatCheckResult(
     ...(objectLockStatus === null ? [] : [`Object Lock: ${formatLocks(objectLockStatus)}`]),
     isIntact
       ? 'the store is intact' +
-        (frozenObjectTotals.objects + listedOnlyTotals.objects === 0 ? '' : ', as far as it was read') +
+        (frozenObjectTotals.objects + listedOnlyTotals.objects + result.skipped.length === 0 ? '' : ', as far as it was read') +
         (incomplete.length === 0
           ? ''
           : `, except for ${formatCountWithNoun(incomplete.length, 'incomplete snapshot')}`)

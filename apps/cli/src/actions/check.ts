@@ -89,7 +89,7 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
     withKey: wasCheckedWithKey,
     names: clusterNamesById,
   } = checkOutcomeOrExitCode;
-  result.warnings.forEach(report.warn);
+  for (const sentence of [...result.warnings, ...result.skipped]) report.warn(sentence);
   const followUpSteps = listRepairSteps(result, options.store, wasCheckedWithKey && savesReport);
   const changeLogMismatches = changeLogReports.filter(({ status }) => status === 'mismatch');
   for (const { snapshot, reason } of changeLogMismatches)
@@ -123,7 +123,11 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
         ...changeLogReports.map(describeChangeLogResult),
       ].join('\n'),
   );
-  if (result.sound) return isIntact ? 0 : 1;
+  if (result.sound) {
+    const lacksRequestedLocks = objectLockStatus?.enforced === false && objectLockStatus.asked !== null;
+    if (!isIntact || lacksRequestedLocks) return 1;
+    return result.skipped.length === 0 ? 0 : 5;
+  }
   // In a terminal, the result itself is visible, and ends with the next step.
   if (!report.json && !report.isTerminal) {
     report.warn(

@@ -87,8 +87,8 @@ export const repair: Action<typeof repairOptions> = async (invocation) => {
     () => formatRepairResult(outcome, losses.length > 0),
   );
   if (losses.length > 0) report.warn(formatLossWarning(losses));
-  // Exit code 0 after a recorded loss is part of the released interface.
-  return failedSteps.length + unexecutedSteps.length + unrepairedObjects.length === 0 ? 0 : 1;
+  if (failedSteps.length + unexecutedSteps.length + unrepairedObjects.length > 0) return 1;
+  return losses.length === 0 ? 0 : 5;
 };
 
 function optionSourceIgnoringLimitedKeys(

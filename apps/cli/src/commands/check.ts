@@ -42,7 +42,8 @@ export const check = defineCommand({
   name: 'check',
   about: 'check the store for corrupt and missing objects',
   details: `Works without a key. With a key, it also authenticates every object. Each problem is listed with
-the snapshots that it affects, and the exit code is then 1.
+the snapshots that it affects, and the exit code is then 1. It is 5 if the key or the credentials do not
+allow a part of the check.
 
 If the storage keeps older versions, the check reports objects that were overwritten or deleted. In a bucket
 with Object Lock, it tests whether the lock is enforced. Objects in cold storage are counted but not read,

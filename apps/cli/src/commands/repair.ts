@@ -43,8 +43,8 @@ first.
 
 Snapshots whose data cannot be recovered are marked as incomplete. They never count as \`latest\`, and
 restoring one needs \`restore --allow-incomplete\`. The exit code is 1 if damage remains that is neither
-repaired nor recorded as lost. Exit code 0 therefore does not mean that all data was recovered: a warning
-and the JSON field \`losses\` list the data that is permanently lost.`,
+repaired nor recorded as lost. It is 5 if the store has permanently lost data, which a warning and the JSON
+field \`losses\` list.`,
   arguments: [],
   options: repairOptions,
   examples: [

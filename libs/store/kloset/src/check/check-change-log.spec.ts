@@ -7,6 +7,12 @@ import { putSegment } from '../change-log/segment.ts';
 import { listSegmentObjects } from '../change-log/list-change-log.ts';
 import { listSegments } from '../change-log/segment-objects.ts';
 import { joinSegmentsNow } from '../testing/index.ts';
+import { recordExpiry } from '../change-log/lost-ends.ts';
+import { type SegmentDescription } from '../change-log/segment-schema.ts';
+import { ObjectDeleter } from '../prune/object-deleter.ts';
+import { pruneChangeLog } from '../prune/prune-change-log.ts';
+import { type PruneDecision } from '../prune/prune-decision.ts';
+import { KEEP_CHANGE_LOG } from '../prune/testing/store-to-prune.ts';
 import { planRepair } from '../repair/plan-repair.ts';
 import { repair } from '../repair/repair.ts';
 import { checkStore } from './check-store.ts';
@@ -34,10 +40,10 @@ describe('a check of the change log', () => {
   });
   afterEach(() => test.remove());
 
-  const follow = (after: number, to: number): Promise<string> =>
+  const follow = (after: number, to: number, more: Partial<SegmentDescription> = {}): Promise<string> =>
     putSegment(
       cluster,
-      { etcdCluster: 'cdf818194e3a8c32', after, to, times: [] },
+      { etcdCluster: 'cdf818194e3a8c32', after, to, times: [], ...more },
       encodeRawRows(sampleRows(after + 1, to - after)),
       // With equal times, the random part of the ids would decide the order in a merged object.
       new Date(+time + to),
@@ -213,6 +219,101 @@ describe('a check of the change log', () => {
     ]);
   });
 
+  describe.each([
+    ['a full check', 'all'],
+    ['a partial check', { allWithinMs: 300 * 86_400_000 }],
+  ] as const)('after %s has stored its report', (_, reads) => {
+    let ids: string[];
+    const check = () => checkStore(test, { ring: test.ring, report: true, reads });
+    const listMessages = async () => (await check()).problems.map(({ message }) => message);
+    const deleteSegments = (...indexes: number[]) =>
+      Promise.all(indexes.map((index) => test.storage.delete(changeLogObjectName(cluster.id, ids[index]!))));
+    const expireBefore = async (revision: number): Promise<void> => {
+      const changeLog = { ...KEEP_CHANGE_LOG, sinceMs: +time + revision, arrivedSinceMs: Infinity };
+      await pruneChangeLog(
+        cluster,
+        { changeLog } as PruneDecision,
+        new ObjectDeleter(test.store, { dryRun: false, signal: undefined }, () => undefined),
+        { now: time, dryRun: false, signal: undefined, warn: () => undefined, onExpiring: (before) => recordExpiry(cluster, before) },
+      );
+    };
+    beforeEach(async () => {
+      ids = [];
+      for (let revision = 10; revision < 16; revision++)
+        ids.push(await follow(revision, revision + 1, { previous: ids.at(-1), connectedAt: +time }));
+      // After this recovery, retention may delete the whole change log of the first timeline.
+      await putSnapshot(test, {
+        cluster: 'prod',
+        chunks: [sampleRows(2, 3)],
+        time: new Date(+time + 1000),
+        change: ({ summary, ...parts }) => {
+          const etcd = { ...summary.etcd, clusterId: 'cdf818194e3a8c32', timeline: 2 };
+          return { ...parts, summary: { ...summary, etcd } };
+        },
+      });
+      expect(await listMessages()).toEqual([]);
+    });
+
+    it.each([
+      ['newest', [4, 5], 'revisions 15 to 16'],
+      ['oldest', [0, 1], 'revisions 11 to 12'],
+      ['only', [0, 1, 2, 3, 4, 5], 'revisions 11 to 16'],
+    ])('reports the loss of the %s segments until a repair has recorded it', async (_end, indexes, lost) => {
+      await deleteSegments(...indexes);
+      for (let run = 0; run < 2; run++) expect(await listMessages()).toEqual([expect.stringContaining(lost)]);
+      await repair(await planRepair(test.store, test.ring));
+      expect((await planRepair(test.store, test.ring)).losses).toHaveLength(1);
+      for (let run = 0; run < 2; run++) expect(await listMessages()).toEqual([]);
+    });
+
+    it('reports a lost end although the follower has started again after a gap', async () => {
+      await deleteSegments(5);
+      await follow(30, 31, { connectedAt: +time });
+      expect(await listMessages()).toEqual([expect.stringContaining('lost revision 16:')]);
+    });
+
+    it('restores a lost end from another store', async () => {
+      const replica = await makeTestStore();
+      try {
+        const object = changeLogObjectName(cluster.id, ids[5]!);
+        await replica.storage.put(object, await test.storage.get(object));
+        await deleteSegments(5);
+        const from = { ...test.store, storage: replica.storage };
+        await repair(await planRepair(test.store, test.ring, { from }), { from });
+        expect([await listMessages(), (await listSegments(cluster)).length]).toEqual([[], 6]);
+      } finally {
+        await replica.remove();
+      }
+    });
+
+    it.each([13, 99])('accepts that a prune has expired the revisions before %i', async (revision) => {
+      await expireBefore(revision);
+      expect((await listSegments(cluster)).length).toBeLessThan(ids.length);
+      expect(await listMessages()).toEqual([]);
+    });
+
+    it('reports the loss of the first segment that a prune has kept', async () => {
+      await expireBefore(13);
+      await deleteSegments(2);
+      expect(await listMessages()).toEqual([expect.stringContaining('to 13')]);
+    });
+
+    it('accepts merged segments, and revisions that a snapshot still holds', async () => {
+      await deleteSegments(5);
+      await joinSegmentsNow(cluster);
+      await putSnapshot(test, {
+        cluster: 'prod',
+        chunks: [sampleRows(2, 15)],
+        time: new Date(+time + 500),
+        change: ({ summary, ...parts }) => {
+          const etcd = { ...summary.etcd, clusterId: 'cdf818194e3a8c32' };
+          return { ...parts, summary: { ...summary, etcd, compactRevision: 16 } };
+        },
+      });
+      expect(await listMessages()).toEqual([]);
+    });
+  });
+
   it('ignores segments written with a revoked key, as a restore does', async () => {
     await follow(10, 12);
     const ring = createOwnerRing(addEpoch(test.bundle, new Date(Date.now() - 3 * 3_600_000)));
@@ -223,7 +324,7 @@ describe('a check of the change log', () => {
     expect(gaps).toEqual([{ cluster: cluster.id, after: 11, to: 12 }]);
   });
 
-  it('continues if the change log may not be listed', async () => {
+  it('continues if the change log may not be listed, and reports it as skipped', async () => {
     const [list, folders] = [test.storage.list.bind(test.storage), test.storage.folders.bind(test.storage)];
     const denied = (prefix: string): void => {
       if (prefix.startsWith('followed/')) throw new StorageError('storage.denied', 'nobody may');
@@ -236,8 +337,8 @@ describe('a check of the change log', () => {
       denied(prefix);
       return folders(prefix, options);
     });
-    const { sound, warnings } = await checkStore(test, { cluster: cluster.id });
-    expect([sound, warnings]).toEqual([true, ['the change log could not be listed: nobody may']]);
+    const { sound, skipped } = await checkStore(test, { cluster: cluster.id });
+    expect([sound, skipped]).toEqual([true, ['the change log could not be listed: nobody may']]);
   });
 
   it('reads no segments in a quick check', async () => {

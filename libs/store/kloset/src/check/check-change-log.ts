@@ -7,7 +7,6 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type Segment, SEGMENT_BYTES } from '../change-log/segment.ts';
 import {
   buildClusterTimelineKey,
-  findClusterHoles,
   formatRevisionSpan,
   type LinkedSegment,
   type RevisionSpan,
@@ -20,6 +19,7 @@ import { listAllChangeLogObjects, type ListedSegment } from '../change-log/list-
 import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
 import { getObjectMagic, sortUniqueById } from '../change-log/segment-objects.ts';
 import { decodeAndVerifySegments, readChunksOfSegments } from '../change-log/segment-rows.ts';
+import { type ChangeLogExtent, findChangeLogLosses, measureChangeLog } from '../change-log/lost-ends.ts';
 import { checkSmallObjects } from './check-objects.ts';
 import { addFinding, type ClusterCheck, decryptUnlessKeyTooOld } from './cluster-check-state.ts';
 import { catchErrorAsFinding, isFinding } from './findings.ts';
@@ -32,30 +32,38 @@ import { decodeHeader } from '../objects/header.ts';
 type CheckedSegment = LinkedSegment &
   Pick<Segment, 'etcdCluster' | 'timeline' | 'digest'> & { readonly isIgnored?: boolean };
 
+interface CheckedChangeLog {
+  /** The chunk digests of the segments whose rows are corrupt. */
+  readonly corruptSegmentDigests: readonly string[];
+  /** Undefined unless the check has read all headers and found no loss, so that the next one reports a loss too. */
+  readonly extents?: readonly ChangeLogExtent[] | undefined;
+}
+
 /**
- * Checks the objects of a cluster's change log, and reports its holes and gaps.
+ * Checks the objects of a cluster's change log, and reports its losses and gaps.
  *
  * @param listed all of its objects; undefined if they are still to be listed
- * @returns the chunk digests of the segments whose rows are corrupt
+ * @param recordedExtents those of the last report
  */
 export async function checkChangeLog(
   check: ClusterCheck,
   listed: readonly ListedSegment[] | undefined,
   snapshots: readonly SnapshotExtent[],
-): Promise<readonly string[]> {
+  recordedExtents: readonly ChangeLogExtent[],
+): Promise<CheckedChangeLog> {
   const { id: clusterId, cluster, storage, options, report } = check;
   const keylessCluster = { store: { storage, id: '', created: '' }, id: clusterId };
   const existingObjects =
     listed ?? (await catchErrorAsFinding(() => listAllChangeLogObjects(keylessCluster, options.signal)));
   if (isFinding(existingObjects)) {
-    report.warnings.push(`the change log could not be listed: ${existingObjects.found.message}`);
-    return [];
+    report.skipped.push(`the change log could not be listed: ${existingObjects.found.message}`);
+    return { corruptSegmentDigests: [] };
   }
   const deletedSegments = new Set(listDeletedSegments(clusterId, check.removed));
   const allObjects = sortUniqueById([...existingObjects, ...deletedSegments]);
-  const shouldReadAllObjects =
-    check.mustReadChangeLog() ||
-    (allObjects.length > 0 && (await partialCheckSuspectsHole(check, snapshots)));
+  const mustReadAllObjects = check.mustReadChangeLog() || allObjects.length === 0;
+  const indexed = mustReadAllObjects ? undefined : await checkIndexedHeaders(check, snapshots, recordedExtents);
+  const shouldReadAllObjects = mustReadAllObjects || indexed?.suspectsLoss === true;
   // A partial check selects segments by the random suffix of their id, which is evenly distributed like a digest.
   const objectsToRead = allObjects.filter(
     (each) =>
@@ -67,6 +75,7 @@ export async function checkChangeLog(
   const checkedSegments: CheckedSegment[] = [];
   const listedObjectsById = new Map(objectsToRead.map((each) => [each.id, each]));
   let revokedKeyObjectCount = 0;
+  const decodedObjectIds = new Set<string>();
   const headerIndexObjects = objectsToRead.filter((each) => isIndexId(each.id));
   const segmentObjects = objectsToRead.filter((each) => !isIndexId(each.id));
   const expectedEntryDigestByObject = new Map<string, string>();
@@ -92,6 +101,7 @@ export async function checkChangeLog(
       const unrevokedSegmentIds = new Set(unrevokedHeaders.map((header) => header.id));
       for (const header of decodedSegments)
         checkedSegments.push({ ...toCheckedSegment(header), isIgnored: !unrevokedSegmentIds.has(header.id) });
+      decodedObjectIds.add(objectId);
     });
   };
   for (const [magic, objects] of Map.groupBy(segmentObjects, (each) => getObjectMagic(each.id))) {
@@ -106,7 +116,7 @@ export async function checkChangeLog(
       report.warnings.push(
         `only a check with a key finds missing change-log segments of cluster ${clusterId}`,
       );
-    return [];
+    return { corruptSegmentDigests: [] };
   }
   if (revokedKeyObjectCount > 0)
     report.warnings.push(
@@ -121,30 +131,46 @@ export async function checkChangeLog(
     damagedObjects,
     options.signal,
   );
-  if (objectsToRead.length === allObjects.length)
-    await reportHolesAndGaps(
-      check,
-      [...checkedSegments, ...segmentsInDamagedObjects],
-      snapshots,
-      existingObjects,
-    );
-  return segmentsInDamagedObjects.filter(({ isCorrupt }) => isCorrupt).map(({ digest }) => digest);
+  const corruptSegmentDigests = segmentsInDamagedObjects
+    .filter(({ isCorrupt }) => isCorrupt)
+    .map(({ digest }) => digest);
+  // An object that could not be decoded may hold either end of the change log.
+  const isAllDecoded = segmentObjects.every(({ id }) => decodedObjectIds.has(id));
+  if (objectsToRead.length < allObjects.length)
+    return { corruptSegmentDigests, extents: isAllDecoded ? indexed?.extents : undefined };
+  const hasLoss = await reportLossesAndGaps(
+    check,
+    [...checkedSegments, ...segmentsInDamagedObjects],
+    snapshots,
+    existingObjects,
+    isAllDecoded ? recordedExtents : [],
+  );
+  const usableSegments = checkedSegments.filter(({ isIgnored }) => isIgnored !== true);
+  return {
+    corruptSegmentDigests,
+    extents: isAllDecoded && !hasLoss ? measureChangeLog(usableSegments) : undefined,
+  };
 }
 
 /**
- * A partial check reads only some objects, which cannot reveal a missing segment. It therefore looks for holes in the
+ * A partial check reads only some objects, which cannot reveal a missing segment. It therefore looks for losses in the
  * indexed headers.
+ *
+ * @returns undefined for any other check
  */
-async function partialCheckSuspectsHole(
+async function checkIndexedHeaders(
   { cluster, options: { reads: readScope, signal } }: ClusterCheck,
   snapshots: readonly SnapshotExtent[],
-): Promise<boolean> {
-  if (cluster === undefined || typeof readScope !== 'object') return false;
+  recordedExtents: readonly ChangeLogExtent[],
+): Promise<{ readonly suspectsLoss: boolean; readonly extents?: ChangeLogExtent[] } | undefined> {
+  if (cluster === undefined || typeof readScope !== 'object') return undefined;
   const outlines = await ignoreObjectError(readSegmentOutlines(cluster, new Date(1), signal), signal);
-  return (
-    outlines === undefined ||
-    findClusterHoles(outlines, snapshots).some(({ isAcknowledged }) => !isAcknowledged)
-  );
+  if (outlines === undefined) return { suspectsLoss: true };
+  const losses = await findChangeLogLosses(cluster, outlines, snapshots, recordedExtents);
+  return {
+    suspectsLoss: losses.some(({ isAcknowledged }) => !isAcknowledged),
+    extents: measureChangeLog(outlines),
+  };
 }
 
 function toCheckedSegment(header: CheckedSegment): CheckedSegment {
@@ -170,14 +196,16 @@ async function readSegmentsOfDamagedObjects(
   return checkedSegments;
 }
 
-async function reportHolesAndGaps(
+/** @returns whether revisions are missing, and no repair has recorded that */
+async function reportLossesAndGaps(
   check: ClusterCheck,
   segments: readonly CheckedSegment[],
   snapshots: readonly SnapshotExtent[],
   listed: readonly ListedSegment[],
-): Promise<void> {
+  recordedExtents: readonly ChangeLogExtent[],
+): Promise<boolean> {
   const { id: clusterId, cluster, report, options } = check;
-  const unacknowledgedHoles = findClusterHoles(segments, snapshots).filter(
+  const unacknowledgedHoles = (await findChangeLogLosses(cluster!, segments, snapshots, recordedExtents)).filter(
     ({ isAcknowledged }) => !isAcknowledged,
   );
   // List the objects again before reporting a hole, because a prune may have deleted or merged some while they were read.
@@ -190,7 +218,11 @@ async function reportHolesAndGaps(
     // If the preceding segment's object exists, it has already been reported as corrupt.
     if (previousSegmentId !== undefined && existingSegmentIds.has(previousSegmentId)) continue;
     const objectName = changeLogObjectName(clusterId, previousSegmentId ?? nextId);
-    const message = `The change log has lost ${formatRevisionSpan(hole)}: the segment before ${nextId} is missing.`;
+    const cause =
+      hole.next.isLost === true
+        ? `the segment ${nextId} is missing, which was the newest at an earlier check`
+        : `the segment before ${nextId} is missing`;
+    const message = `The change log has lost ${formatRevisionSpan(hole)}: ${cause}.`;
     addFinding(check, objectName, { problem: 'missing', message });
   }
   for (const { missed: retractedRange, isIgnored: hasRevokedKey } of segments)
@@ -202,6 +234,7 @@ async function reportHolesAndGaps(
   ))
     if (!unacknowledgedHoles.some(({ after }) => after === gap.after))
       report.gaps.push({ cluster: clusterId, ...gap });
+  return unacknowledgedHoles.length > 0;
 }
 
 /** @throws KlosetStoreError if the rows cannot be decrypted or decoded */

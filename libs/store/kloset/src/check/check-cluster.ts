@@ -95,10 +95,9 @@ export async function checkCluster(
   const now = options.now?.() ?? new Date();
   const shouldStoreReport =
     options.report === true && cluster !== undefined && cluster.ring.role !== 'writer';
-  // A check that writes no report must ignore earlier reports, or it would read the same share every time.
-  const lastReport = shouldStoreReport
-    ? await readLastCheckReport(cluster, listing.markers.report)
-    : undefined;
+  const newestReport = cluster && (await readLastCheckReport(cluster, listing.markers.report));
+  // A check that writes no report must not continue an earlier one, or it would read the same share every time.
+  const lastReport = shouldStoreReport ? newestReport : undefined;
   const digestRangeToRead = chooseDigestRangeToRead(options.reads, now, lastReport?.share);
   const knownDamage: KnownDamage = {
     damaged: new Set(),
@@ -141,10 +140,11 @@ export async function checkCluster(
     cluster === undefined
       ? await checkWithoutKey(clusterCheckState)
       : await checkWithKey(clusterCheckState, cluster);
-  const corruptSegmentDigests = await checkChangeLog(
+  const { corruptSegmentDigests, extents } = await checkChangeLog(
     clusterCheckState,
     changeLogObjectsByCluster && (changeLogObjectsByCluster.get(id) ?? []),
     snapshotExtents,
+    newestReport?.extents ?? [],
   );
   await checkJournal(clusterCheckState, lastReport?.found.map(({ object }) => object) ?? []);
 
@@ -187,6 +187,7 @@ export async function checkCluster(
     frozen: subtractObjectAndByteCounts(report.frozenTotals, totalsBeforeCluster.left),
     rows: options.readData === true,
     changeLog: options.changeLogResults?.get(cluster.id),
+    extents,
     share:
       digestRangeToRead.width === 0
         ? undefined

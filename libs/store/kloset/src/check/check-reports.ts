@@ -1,5 +1,6 @@
 import { DAY_MS } from '@etcd-kloset/timing';
 import * as z from 'zod';
+import { extentSchema } from '../change-log/lost-ends.ts';
 import { markerName } from '../format/object-names.ts';
 import { type Cluster, type ClusterListing } from '../cluster/cluster-folder.ts';
 import { isObjectError } from '../errors.ts';
@@ -60,6 +61,8 @@ const schema = z.object({
     )
     .readonly()
     .optional(),
+  /** The extent of the change log, when a check last found both its ends complete. */
+  extents: z.array(extentSchema).readonly().optional(),
   /** Absent if no check has read any chunks or tables yet. */
   share: z
     .object({
@@ -87,7 +90,7 @@ export type CheckReport = Readonly<z.infer<typeof schema>> & {
 /** The result of a cluster's check, before it is stored. */
 export interface CheckedCluster extends Pick<
   CheckReport,
-  'snapshots' | 'incomplete' | 'read' | 'frozen' | 'rows' | 'changeLog'
+  'snapshots' | 'incomplete' | 'read' | 'frozen' | 'rows' | 'changeLog' | 'extents'
 > {
   readonly problems: readonly CheckProblem[];
   /** Undefined if the check was not asked to read any data. */
@@ -157,6 +160,7 @@ export async function putCheckReport(
     ...clusterResult,
     share: clusterResult.share ?? previousReport?.share,
     changeLog: clusterResult.changeLog ?? previousReport?.changeLog,
+    extents: clusterResult.extents ?? previousReport?.extents,
     earlier: earlierReportIds.slice(0, MAX_LISTED),
   };
   return putReport(cluster, reportFields, now);

@@ -127,6 +127,7 @@ export async function checkStore(
     problems: problems.sort((a, b) => (a.object < b.object ? -1 : 1)),
     known: report.knownLosses,
     warnings: [...new Set(report.warnings)],
+    skipped: [...new Set(report.skipped)],
     objects: report.readTotals.objects,
     bytes: report.readTotals.bytes,
     clusters: storeListing.clusters.length,

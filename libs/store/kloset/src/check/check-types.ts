@@ -118,6 +118,8 @@ export interface CheckResult {
   /** Lost objects that a repair has already recorded, and that no complete snapshot needs. */
   readonly known: readonly CheckProblem[];
   readonly warnings: readonly string[];
+  /** What the check should have verified and could not, as sentences. The store may then be damaged although it is `sound`. */
+  readonly skipped: readonly string[];
   /** Objects that were read, and their bytes. */
   readonly objects: number;
   readonly bytes: number;

@@ -191,15 +191,15 @@ describe('a check with a key', () => {
     expect(result.warnings).toContainEqual(expect.stringContaining('could not be recorded'));
   });
 
-  it('checks what an outdated credential can decrypt, and warns about the rest', async () => {
+  it('checks what an outdated credential can decrypt, and reports the rest as skipped', async () => {
     const old = createCredentialRing(issueWriterCredential(test.bundle));
     const bundle = addEpoch(test.bundle);
     const rotated = { ...test, bundle, ring: createOwnerRing(bundle) };
     await putSnapshot(rotated, { cluster: 'two', chunks: [sampleRows(2, 3)], time: HOUR(1) });
     const result = await checkStore(test, { ring: old });
     expect(result).toMatchObject({ sound: true, problems: [] });
-    expect(result.warnings).toContainEqual(expect.stringContaining('key epoch 2'));
-    expect(await checkStore(test, { ring: rotated.ring })).toMatchObject({ sound: true, warnings: [] });
+    expect(result.skipped).toContainEqual(expect.stringContaining('key epoch 2'));
+    expect(await checkStore(test, { ring: rotated.ring })).toMatchObject({ sound: true, warnings: [], skipped: [] });
   });
 
   it('finds snapshots written with retired keys, and damaged epoch files', async () => {

@@ -65,7 +65,7 @@ export function addFinding(check: ClusterCheck, objectName: string, finding: Fin
 
 /**
  * Runs a decryption with the available keys.
- * @returns undefined, with a warning, if a credential is too old for the object's key epoch
+ * @returns undefined, and reports the object as skipped, if a credential is too old for the object's key epoch
  */
 export function decryptUnlessKeyTooOld<T>(
   { cluster, report }: ClusterCheck,
@@ -76,7 +76,7 @@ export function decryptUnlessKeyTooOld<T>(
   } catch (error) {
     if (!(error instanceof KlosetStoreError) || error.code !== 'key.epoch' || cluster?.ring.role === 'owner')
       throw error;
-    report.warnings.push(`some objects could not be decrypted: ${error.message}`);
+    report.skipped.push(`some objects could not be decrypted: ${error.message}`);
     return undefined;
   }
 }

@@ -81,6 +81,7 @@ function toFinding(error: unknown): Finding {
 export interface Report {
   readonly problems: CheckProblem[];
   readonly warnings: string[];
+  readonly skipped: string[];
   /** The digests for which damage notes were written. */
   readonly noted: string[];
   /** The names of the objects that were restored. */
@@ -117,6 +118,7 @@ export function createCheckTracker(progress: ((done: CheckProgress) => void) | u
   return {
     problems: [],
     warnings: [],
+    skipped: [],
     noted: [],
     putBack: [],
     snapshots: [],

@@ -32,6 +32,7 @@ const LIFETIMES: ReadonlyMap<string, Lifetime> = new Map(
     deletions: TRANSIENT,
     discard: LOCAL_DECISION,
     evidence: RECORD,
+    expiry: LOCAL_RECORD,
     failure: TRANSIENT,
     incident: RECORD,
     locks: LOCAL_RECORD,

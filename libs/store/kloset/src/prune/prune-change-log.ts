@@ -35,6 +35,8 @@ interface Options {
   readonly dryRun: boolean;
   readonly signal: AbortSignal | undefined;
   readonly warn: (sentence: string) => void;
+  /** Called before objects are deleted because they have expired. All of them are older than the given time. */
+  readonly onExpiring: (before: Date) => Promise<void>;
 }
 
 /**
@@ -68,7 +70,7 @@ export async function pruneChangeLog(
   cluster: Cluster,
   { changeLog, lockDays }: PruneDecision,
   deleter: ObjectDeleter,
-  { now, dryRun, signal, warn }: Options,
+  { now, dryRun, signal, warn, onExpiring }: Options,
 ): Promise<number> {
   const allObjects = await listAllChangeLogObjects(cluster, signal);
   const segmentObjects = sortBySegmentId(allObjects.filter(({ id }) => !isIndexId(id)));
@@ -86,6 +88,8 @@ export async function pruneChangeLog(
       deleter.addToFreedTotals(size);
       removedCount++;
     });
+  if (!dryRun && deletableObjects.length > 0)
+    await onExpiring(findExpiryTime(segmentObjects, deletableObjects, now));
   const mayLeaveGap = !dryRun && deletableObjects.length > 0 && (changeLog.gaps ?? []).length > 0;
   await (mayLeaveGap
     ? withExpiryRecords(cluster, deletableObjects, now, deleteExpired, signal)
@@ -127,6 +131,13 @@ export async function pruneChangeLog(
     warn(`the change-log segments could not be merged: ${error.message}`);
   }
   return removedCount;
+}
+
+/** Returns the time of the first object after the deleted ones. */
+function findExpiryTime(all: readonly ListedSegment[], deleted: readonly ListedSegment[], now: Date): Date {
+  const lastDeletedMs = +parseIdTime(deleted.at(-1)!.id);
+  const next = all.find(({ id }) => +parseIdTime(id) > lastDeletedMs);
+  return next === undefined ? new Date(Math.max(+now, lastDeletedMs + 1)) : parseIdTime(next.id);
 }
 
 /**

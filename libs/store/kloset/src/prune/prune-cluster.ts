@@ -1,4 +1,6 @@
 import { isStorageError } from '@etcd-kloset/storage';
+import { recordExpiry } from '../change-log/lost-ends.ts';
+import { isStoreFull } from '../markers/deferred-markers.ts';
 import { isObjectError, KlosetStoreError } from '../errors.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
@@ -90,12 +92,26 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
     await pruneObjectsOfFullStore(run, listing, startedAt);
   await run.runStepCatchingStoreFull(() => deleteObsoleteMetadata(run, listing, startedAt));
   await run.cluster.store.writeDeferredMarkers?.(run.cluster.id);
-  // The deletions may have made space for the entry.
+  // The deletions may have made space for these entries.
+  if (run.unrecordedExpiry !== undefined) await recordExpiryUnlessFull(run, run.unrecordedExpiry);
+  if (run.unrecordedExpiry !== undefined)
+    run.warnings.add('the store is still full, so the next check may report expired segments as lost');
   evidenceError &&= await tryPreserveEvidence(run, listing, history, startedAt);
   if (evidenceError !== undefined)
     run.warnings.add(`the audit report will lack the deleted snapshots: ${evidenceError.message}`);
   if (!run.options.dryRun && !run.isStoreFull) await tryWriteCheckpoint(run, listing);
   if (run.forgottenWithRetiredKey.size > 0) throw retiredKeyError([...run.forgottenWithRetiredKey]);
+}
+
+/** The entry precedes the deletions, so that a check does not take those of an interrupted prune for a loss. */
+async function recordExpiryUnlessFull(run: PruneRun, before: Date): Promise<void> {
+  try {
+    await recordExpiry(run.cluster, before);
+    run.unrecordedExpiry = undefined;
+  } catch (error) {
+    if (!isStoreFull(error)) throw error;
+    run.unrecordedExpiry = before;
+  }
 }
 
 /** A checkpoint only saves requests, so the prune succeeds without one. */
@@ -178,6 +194,7 @@ async function runChangeLogPrune(
       dryRun,
       signal,
       warn,
+      onExpiring: (before) => recordExpiryUnlessFull(run, before),
     });
   } catch (error) {
     // Storage permissions that were set up before the change log existed may not cover its prefix.

@@ -46,6 +46,8 @@ export class PruneRun {
   readonly deletedSnapshotIds: string[] = [];
   readonly kept: PrunedCluster['kept'][number][] = [];
   deletedChangeLogObjects = 0;
+  /** The time of an `expiry` entry that a full store has refused. */
+  unrecordedExpiry: Date | undefined;
   readonly deleter: ObjectDeleter;
   readonly warnings = new Set<string>();
   readonly needs: NeededObjectIndex = createNeededObjectIndex();

@@ -1,9 +1,11 @@
 /* Repairs the holes of a change log from another store, and records those that no store can fill. */
-import { findClusterHoles, type RevisionSpan } from '../change-log/change-log-holes.ts';
+import { type RevisionSpan } from '../change-log/change-log-holes.ts';
 import { buildMergedObject } from '../change-log/joined-segments.ts';
+import { findChangeLogLosses, type LossAnchor } from '../change-log/lost-ends.ts';
 import { NO_ROWS, putSegment, SEGMENT_BYTES, splitSegmentObject } from '../change-log/segment.ts';
-import { readSegmentOutlines, type SegmentOutline } from '../change-log/segment-header-summaries.ts';
-import { type Cluster } from '../cluster/cluster-folder.ts';
+import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
+import { readLastCheckReport } from '../check/check-reports.ts';
+import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { TRAILER_BYTES } from '../crypto/digests.ts';
 import {
   changeLogObjectName,
@@ -33,15 +35,20 @@ export async function planHoleRepairs(
   { from: otherStore, signal }: RepairOptions,
   hasOtherSteps: boolean,
 ): Promise<{ steps: RepairStep[]; losses: RecordedLoss[] }> {
-  const segments = hasOtherSteps ? [] : await readSegmentOutlines(cluster, new Date(0), signal);
-  if (segments.length === 0) return { steps: [], losses: [] };
+  if (hasOtherSteps) return { steps: [], losses: [] };
+  const { markers } = await listClusterObjects(cluster, signal);
+  const { extents = [] } = (await readLastCheckReport(cluster, markers.report)) ?? {};
+  const segments = await readSegmentOutlines(cluster, new Date(0), signal);
+  if (segments.length + extents.length === 0) return { steps: [], losses: [] };
   const snapshots = [
     ...(await listSnapshots([cluster])).snapshots,
     ...(await listSnapshots([cluster], 'forgotten')).snapshots,
   ];
-  const holes = findClusterHoles(
+  const holes = await findChangeLogLosses(
+    cluster,
     segments,
     snapshots.map(({ summary }) => summary),
+    extents,
   );
   const otherStoreCluster = otherStore && { ...cluster, store: { ...otherStore, cache: undefined } };
   const otherStoreSegments =
@@ -101,7 +108,7 @@ export async function planHoleRepairs(
 export async function recordRevisionsAsLost(
   cluster: Cluster,
   { after, to }: RevisionSpan,
-  { id, etcdCluster, timeline }: Pick<SegmentOutline, 'id' | 'etcdCluster' | 'timeline'>,
+  { id, etcdCluster, timeline }: LossAnchor,
 ): Promise<void> {
   // Give the loss record the timestamp of the segment after the gap, so that both are read together and expire together.
   await putSegment(

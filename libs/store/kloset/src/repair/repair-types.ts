@@ -1,5 +1,5 @@
 import { type RevisionSpan } from '../change-log/change-log-holes.ts';
-import { type SegmentOutline } from '../change-log/segment-header-summaries.ts';
+import { type LossAnchor } from '../change-log/lost-ends.ts';
 import { type CheckProgress } from '../check/check-types.ts';
 import { type Claim } from '../check/check-records-against-tables.ts';
 import { type Loss } from '../damage/snapshot-losses.ts';
@@ -56,7 +56,7 @@ export type RepairStep = {
       readonly keys: readonly Uint8Array[];
     }
   | { readonly do: 'mark whole'; readonly snapshot: string }
-  | { readonly do: 'mark lost'; readonly revisions: RevisionSpan; readonly next: SegmentOutline }
+  | { readonly do: 'mark lost'; readonly revisions: RevisionSpan; readonly next: LossAnchor }
   | { readonly do: 'remove' }
 );
 
