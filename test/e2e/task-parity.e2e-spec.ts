@@ -32,6 +32,7 @@ import {
   createLogger,
   createServiceInfrastructure,
 } from '@etcd-kloset/platform';
+import { createStoreWithCopiedKeys } from '@etcd-kloset/replication';
 import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
 import { findDueCopyResult, listDueSnapshots, readTaskSchedule, readUnservedSince } from '@etcd-kloset/tasks';
 import {
@@ -340,6 +341,35 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'the recur
     }
     expect(dueHours).toEqual({ setup: [0, 6, 14], services: [0, 6, 14] });
     expect((await describeBucket()).kept).toHaveLength(3);
+  });
+
+  it('check the second store on a host, and report its damage until it is gone', async () => {
+    await createBucket();
+    const secondStorage = createMemoryStorage({ isVersioned: false });
+    await createStoreWithCopiedKeys(secondStorage, cluster.store, () => undefined);
+    jest
+      .spyOn(STORAGE_BACKENDS.s3, 'open')
+      .mockImplementation((url) => Promise.resolve(url.includes('second') ? secondStorage : storage));
+    const second = { ETCD_KLOSET_TO: STORE_URL.replace('memory', 'second') };
+    const readFailure = async () =>
+      (await readTaskResults(cluster, await listJournal(cluster))).replication?.body.failure?.code;
+    await backUp(0);
+    await runUnit('cp1', second);
+    expect(await readFailure()).toBeUndefined();
+    const record = secondStorage.objects.get(
+      snapshotRecordName(cluster.id, (await describeBucket()).kept[0]!),
+    )!;
+    record.bytes[100]! ^= 1;
+    await backUp(1);
+    expect(await runUnit('cp2', second, 1)).toContain('the check of the second store');
+    // This host's copy succeeds, and the next check is not due yet.
+    setTime(1, 2);
+    await runUnit('cp3', second, 1);
+    expect(await readFailure()).toBe('copy.check-failed');
+    record.bytes[100]! ^= 1;
+    await backUp(2);
+    await runUnit('cp1', second);
+    expect(await readFailure()).toBeUndefined();
   });
 
   it('forget nothing on a host while its replication fails', async () => {

@@ -106,13 +106,15 @@ await describeWith(requireEtcd(), "a store with the owner's policy", () => {
 
   it('keeps its pins in a copy with other keys, until they are removed there', async () => {
     const target = ['--store', at('new'), '--key-file', at('new.key')];
-    const copy = (key: string) => run(0, 'copy', ...owner, '--to', at('new'), '--to-key-file', at(key));
+    const copy = (key: string, code = 0) =>
+      run(code, 'copy', ...owner, '--to', at('new'), '--to-key-file', at(key));
     await run(0, 'pin', oldestId, ...owner);
     await run(0, 'init', at('new'), '--generate-identity', at('new.key'));
     await run(0, 'keys', 'writer', ...target, '--output', at('writer.key'));
-    expect(await copy('writer.key')).toContain('pinned only in the source');
+    expect(await copy('writer.key', 5)).toContain('pinned only in the source');
     await copy('new.key');
     expect(await run(0, 'snapshots', ...target)).toContain('pinned');
+    await copy('writer.key');
     await run(0, 'pin', '--undo', oldestId, ...target);
     await copy('new.key');
     expect(await run(0, 'snapshots', ...target)).not.toContain('pinned');

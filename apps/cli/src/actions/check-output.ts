@@ -144,7 +144,9 @@ export function formatCheckResult(
     ...(objectLockStatus === null ? [] : [`Object Lock: ${formatLocks(objectLockStatus)}`]),
     isIntact
       ? 'the store is intact' +
-        (frozenObjectTotals.objects + listedOnlyTotals.objects + result.skipped.length === 0 ? '' : ', as far as it was read') +
+        (frozenObjectTotals.objects + listedOnlyTotals.objects + result.skipped.length === 0
+          ? ''
+          : ', as far as it was read') +
         (incomplete.length === 0
           ? ''
           : `, except for ${formatCountWithNoun(incomplete.length, 'incomplete snapshot')}`)

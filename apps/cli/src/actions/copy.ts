@@ -3,12 +3,17 @@ import { type copyOptions } from '../commands/copy.ts';
 import { formatCopyResult, isCopyComplete, toOutcomeDocument } from '../copy/copy-outcome.ts';
 import { copyStores } from '../copy/copy-stores.ts';
 
+/** The command verifies this much of each cluster's newest snapshot in the destination, even if it has nothing to copy. */
+const MIN_READ_BACK_BYTES = 8 * 1024 * 1024;
+
 export const copy: Action<typeof copyOptions> = async (invocation) => {
   const { options, report } = invocation;
-  const { outcome, from, to } = await copyStores(invocation);
+  const { outcome, skipped, from, to } = await copyStores(invocation, {
+    minReadBackBytes: MIN_READ_BACK_BYTES,
+  });
   if (typeof outcome === 'number') return outcome;
-  report.answer(toOutcomeDocument(outcome, { from, to, dryRun: options.dryRun === true }), () =>
-    formatCopyResult(outcome, to),
-  );
-  return isCopyComplete(outcome) ? 0 : 1;
+  const document = toOutcomeDocument(outcome, { from, to, dryRun: options.dryRun === true });
+  report.answer({ ...document, skipped }, () => formatCopyResult(outcome, to));
+  if (!isCopyComplete(outcome)) return 1;
+  return skipped.length === 0 ? 0 : 5;
 };

@@ -1,5 +1,5 @@
 /* Gives the units that `setup` installs their settings from backup.env, with the meaning that each has for the commands. */
-import { clusterByName } from '@etcd-kloset/kloset';
+import { type Cluster, clusterByName } from '@etcd-kloset/kloset';
 import {
   type MaintenanceOptions,
   readHostSettings,
@@ -107,7 +107,9 @@ export const runUnit: Action<typeof runUnitOptions> = async (invocation) => {
         MAX_HEARTBEAT_MS,
       );
     },
-    replicate: environment['ETCD_KLOSET_TO'] ? (cluster) => replicate(invocation, cluster) : undefined,
+    replicate: environment['ETCD_KLOSET_TO']
+      ? (cluster, afterCopy) => replicate(invocation, cluster, afterCopy)
+      : undefined,
   });
   return hasSucceeded ? 0 : 1;
 };
@@ -163,15 +165,19 @@ async function withOptionsOf<O extends Options>(
   return { ...invocation, options: values as OptionValues<O>, sourceOf, arguments: [] };
 }
 
-async function replicate(invocation: UnitInvocation, cluster: string | undefined): Promise<boolean> {
+async function replicate(
+  invocation: UnitInvocation,
+  cluster: string | undefined,
+  afterCopy: (copy: Cluster) => Promise<void>,
+): Promise<boolean> {
   const { copyStores } = await import('../copy/copy-stores.ts');
   const { formatCopyResult, isCopyComplete } = await import('../copy/copy-outcome.ts');
   const copyInvocation = await withOptionsOf(invocation, copyOptions);
-  const { outcome, to } = await copyStores({
-    ...copyInvocation,
-    options: { ...copyInvocation.options, cluster },
-  });
+  const { outcome, skipped, to } = await copyStores(
+    { ...copyInvocation, options: { ...copyInvocation.options, cluster } },
+    { afterCopy },
+  );
   if (typeof outcome === 'number') return outcome === 0;
   invocation.report.answer({}, () => formatCopyResult(outcome, to));
-  return isCopyComplete(outcome);
+  return isCopyComplete(outcome) && skipped.length === 0;
 }

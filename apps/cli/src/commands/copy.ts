@@ -59,7 +59,7 @@ export const copy = defineCommand({
   name: 'copy',
   about: 'copy snapshots to another store',
   details: `Objects that the destination already has are skipped, so an interrupted copy resumes where it
-stopped.
+stopped. Some of them are read back, and corrupt ones are replaced.
 
 Between stores with the same keys (\`init --copy-keys-from\`), the encrypted objects are copied as they are
 and verified against their digests. This needs no key, but without one the clusters are known only by their
@@ -67,7 +67,8 @@ ids. Between stores with different keys, each snapshot is decrypted and encrypte
 owner key of the source, and a writer key or the owner key of the destination.
 
 The exit code is 1 if a snapshot could not be copied, and 4 if chunks must first be retrieved from cold
-storage (see \`restore\`).`,
+storage (see \`restore\`). It is 5 if a pin or a key file was left out, or if the destination's chunks may
+not be read.`,
   arguments: [
     {
       name: '[SNAPSHOT...]',

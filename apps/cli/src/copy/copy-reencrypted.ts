@@ -16,6 +16,7 @@ import {
   copyPolicyToOtherKeys,
   reencryptChangeLog,
   reencryptSnapshot,
+  requireIntactReencryptedCopy,
 } from '@etcd-kloset/replication';
 import { listSnapshotChunks } from '@etcd-kloset/restore';
 import { findUncopiedPins, pinSnapshot } from '@etcd-kloset/retention';
@@ -67,6 +68,10 @@ export async function copyWithReencryption(
         });
         const outcomeFieldsWithClusterName = { ...outcomeFields, clusterName: summary.cluster };
         if (await isInTarget(summary.cluster, id)) {
+          // The next snapshot reuses the objects of the newest one that the destination has.
+          const nextId = snapshots[index + 1];
+          if (!dryRun && (nextId === undefined || !(await isInTarget(summary.cluster, nextId))))
+            await requireIntactReencryptedCopy(clusterByName(to, rings.to, summary.cluster), id, work);
           outcomes.push({ ...outcomeFieldsWithClusterName, state: 'present' });
         } else if (dryRun) {
           outcomes.push({ ...outcomeFieldsWithClusterName, state: 'missing' });
@@ -127,10 +132,14 @@ export async function copyWithReencryption(
 }
 
 /** The destination may replace the source, and its retention would then remove the only copy of a pinned snapshot. */
-async function copyPins(source: Cluster, target: Cluster, { report, signal }: CopyWork): Promise<void> {
+async function copyPins(
+  source: Cluster,
+  target: Cluster,
+  { onSkipped, report, signal }: CopyWork,
+): Promise<void> {
   for (const { id, until } of await findUncopiedPins(source, target)) {
     if (target.ring.role === 'writer') {
-      report.warn(
+      onSkipped(
         `${id} is pinned only in the source, because a writer key cannot pin. To keep its copy, run \`etcd-kloset pin\` on the destination`,
       );
       continue;

@@ -1,4 +1,4 @@
-import { type Store } from '@etcd-kloset/kloset';
+import { type KeyRing, type Store } from '@etcd-kloset/kloset';
 import {
   copyChangeLog,
   copyJournal,
@@ -33,6 +33,10 @@ export interface CopyWork {
   readonly dryRun: boolean;
   /** Retrieves source chunks from cold storage. Returns an exit code if they are not readable yet. */
   readonly retrieveColdChunks: (neededChunks: readonly ClusterChunks[]) => Promise<ExitCode | undefined>;
+  /** How much of a cluster's newest snapshot is read back from the destination, even if nothing is due. */
+  readonly minReadBackBytes: number;
+  /** Reports a part of the copy that was left out or not verified. */
+  readonly onSkipped: (sentence: string) => void;
   readonly report: Report;
   readonly signal: AbortSignal;
 }
@@ -42,11 +46,15 @@ export interface CopyWork {
  *
  * @returns an exit code instead of the outcome if chunks must first be retrieved from cold storage
  */
-export async function copyWithSameKeys(work: CopyWork): Promise<CopyOutcome | ExitCode> {
-  const { from, to, chosenSnapshots, dryRun, report, signal } = work;
+export async function copyWithSameKeys(
+  work: CopyWork,
+  ring: KeyRing | undefined,
+): Promise<CopyOutcome | ExitCode> {
+  const { from, to, chosenSnapshots, dryRun, minReadBackBytes, onSkipped, report, signal } = work;
+  const planOptions = { ring, minReadBackBytes, onSkipped, warn: report.warn, signal };
   const clusterCopyPlans: CopyPlan[] = [];
   for (const { cluster: clusterId, snapshots } of chosenSnapshots) {
-    clusterCopyPlans.push(await planCopy(from, to, clusterId, snapshots, signal));
+    clusterCopyPlans.push(await planCopy(from, to, clusterId, snapshots, planOptions));
   }
   if (!dryRun) {
     const retrievalExitCode = await work.retrieveColdChunks(clusterCopyPlans);
@@ -139,6 +147,7 @@ async function copyAndReportKeyFiles({
   from,
   to,
   toAddress,
+  onSkipped,
   report,
   signal,
 }: CopyWork): Promise<CopyOutcome['keyFiles']> {
@@ -149,8 +158,7 @@ async function copyAndReportKeyFiles({
   } = await copyKeyFiles(from, to, signal);
   for (const name of copiedKeyFiles)
     report.note(`copied the key file ${name}: its owner can now decrypt both stores`);
-  for (const damageMessage of keyFileDamageMessages)
-    report.warn(`a key file was not copied: ${damageMessage}`);
+  for (const damageMessage of keyFileDamageMessages) onSkipped(`a key file was not copied: ${damageMessage}`);
   for (const name of destinationOnlyKeyFiles) {
     const removeKeyCommand = formatShellCommand([
       'etcd-kloset',

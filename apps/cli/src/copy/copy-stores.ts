@@ -1,5 +1,7 @@
 import { describeError } from '@etcd-kloset/errors';
 import {
+  type Cluster,
+  clusterById,
   listClusterIds,
   resolveClusterFolder,
   type KeyRing,
@@ -23,14 +25,22 @@ import { readRetentionVariables } from '../store/policy-overrides.ts';
 
 type CopyInvocation = Invocation<typeof copyOptions>;
 
+interface CopyExtras extends Partial<Pick<CopyWork, 'minReadBackBytes'>> {
+  /** Called with each cluster's copy while the destination is still open. It needs a key. */
+  readonly afterCopy?: (copy: Cluster) => Promise<void>;
+}
+
 /**
  * Copies from one store to another. `copy` and the units use this.
  *
- * @returns an exit code as the outcome if chunks are in cold storage, and the plan of their retrieval has been printed
+ * @returns an exit code as the outcome if chunks are in cold storage, and the plan of their retrieval has been printed.
+ *   `skipped` has a sentence for each part of the copy that was left out or not verified
  */
 export async function copyStores(
   invocation: CopyInvocation,
-): Promise<{ outcome: CopyOutcome | ExitCode; from: string; to: string }> {
+  { minReadBackBytes = 0, afterCopy }: CopyExtras,
+): Promise<{ outcome: CopyOutcome | ExitCode; skipped: readonly string[]; from: string; to: string }> {
+  const skipped = new Set<string>();
   const { options, report, signal } = invocation;
   const dryRun = options.dryRun === true;
   const copyResult = await withSourceAndDestination(invocation, async (source, target) => {
@@ -41,13 +51,16 @@ export async function copyStores(
     const ring = reencryptionKeyRings?.from ?? (await openOptionalKey(source, invocation));
     const clusterNamesById =
       ring === undefined ? new Map<string, string>() : await readClusterNames(source, ring);
+    const targetRing = reencryptionKeyRings?.to ?? ring;
+    const targetIds: string[] = [];
     const chosenSnapshots: ClusterSnapshots[] = [];
     for (const chosen of await selectSnapshots(source, ring, invocation)) {
       const name = clusterNamesById.get(chosen.cluster);
       const targetId = reencryptionKeyRings?.to.getClusterId(name ?? chosen.cluster) ?? chosen.cluster;
+      targetIds.push(targetId);
       const { unneededIds, recoveryWindowMs } = await readCopyNeeds(
         { store: source, id: chosen.cluster, ring },
-        { store: target, id: targetId, ring: reencryptionKeyRings?.to ?? ring },
+        { store: target, id: targetId, ring: targetRing },
         { overrides: readRetentionVariables(invocation.environment), signal },
       );
       // A user who selects snapshots, or an earlier state of the store, gets exactly those.
@@ -70,22 +83,26 @@ export async function copyStores(
       dryRun,
       retrieveColdChunks: (neededChunks) =>
         thawIfNeeded(buildThawRequest(source, neededChunks, signal), invocation),
+      minReadBackBytes,
+      onSkipped(sentence) {
+        if (!skipped.has(sentence)) report.warn(sentence);
+        skipped.add(sentence);
+      },
       report,
       signal,
     };
-    return {
-      outcome:
-        reencryptionKeyRings === undefined
-          ? await copyWithSameKeys(copyRequest)
-          : await copyWithReencryption(copyRequest, reencryptionKeyRings, options.spoolDir),
-      from: source.storage.url,
-      to: target.storage.url,
-    };
+    const outcome =
+      reencryptionKeyRings === undefined
+        ? await copyWithSameKeys(copyRequest, ring)
+        : await copyWithReencryption(copyRequest, reencryptionKeyRings, options.spoolDir);
+    if (targetRing !== undefined && !dryRun)
+      for (const id of targetIds) await afterCopy?.(clusterById(target, targetRing, id));
+    return { outcome, from: source.storage.url, to: target.storage.url };
   });
   const { outcome } = copyResult;
   for (const { snapshot, state, error } of typeof outcome === 'number' ? [] : outcome.snapshots)
     if (state === 'failed') report.warn(`snapshot ${snapshot} was not copied: ${describeError(error)}`);
-  return copyResult;
+  return { ...copyResult, skipped: [...skipped] };
 }
 
 function buildThawRequest(

@@ -1,4 +1,12 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { PassThrough } from 'node:stream';
@@ -109,6 +117,41 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
 
   const snapshotStates = ({ snapshots }: Copied): [string, string][] =>
     snapshots.map(({ snapshot, state }): [string, string] => [snapshot, state]).sort();
+
+  function corruptObjects(store: string, kind: string): void {
+    for (const name of readdirSync(store, { recursive: true, encoding: 'utf8' })) {
+      if (path.basename(path.dirname(name)) !== kind) continue;
+      const bytes = readFileSync(path.join(store, name));
+      bytes[bytes.length - 1]! ^= 1;
+      rmSync(path.join(store, name));
+      writeFileSync(path.join(store, name), bytes);
+    }
+  }
+
+  it('replaces the corrupt chunks of the destination, and fails for a corrupt record', async () => {
+    const to = await newTarget();
+    await copied(to);
+    corruptObjects(to, 'chunks');
+    expect(await copied(to)).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('corrupt object') as string,
+    });
+    await done('check', '--store', to);
+    corruptObjects(to, 'snapshots');
+    expect(await copied(to)).toMatchObject({ code: 1 });
+  });
+
+  it('fails if a destination with other keys has corrupt chunks, and the next snapshot avoids them', async () => {
+    const to = at('corrupt-with-other-keys');
+    await done('init', to, '--generate-identity', at('corrupt.key'));
+    const options = [...owner(), '--cluster', 'prod', '--to-key-file', at('corrupt.key')];
+    await copied(to, ...options, '--until', TIMES[0]);
+    corruptObjects(to, 'chunks');
+    const { code, snapshots } = await copied(to, ...options);
+    expect([code, snapshots.map(({ state }) => state)]).toEqual([1, ['failed', 'copied']]);
+    await done('get', ids['prod']![1]!, 'a', '--store', to, '--key-file', at('corrupt.key'));
+    expect(await copied(to, ...options)).toMatchObject({ code: 0 });
+  });
 
   it('copies only the selected snapshots', async () => {
     const to = await newTarget();

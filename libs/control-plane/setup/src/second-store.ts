@@ -81,7 +81,7 @@ export function describeSecondStore(firstAddress: string, { address, state }: Se
   const wait = describeRetrievalWait(address);
   return [
     `${toPortableAddress(address)} (${state})`,
-    'it gets a copy after each snapshot, and the hosts delete nothing there',
+    'it gets a copy after each snapshot and a daily check, and the hosts delete no backups there',
     ...(profile === undefined ? [] : [`they get the access key of this machine's AWS profile ${profile}`]),
     ...(wait === undefined ? [] : [`its data is usually readable ${wait} after a request`]),
   ].join('; ');

@@ -46,7 +46,7 @@ interface CopiedSnapshots {
 export async function copyPlannedSnapshots(
   from: Store,
   to: Store,
-  { cluster, missing: missingSnapshotIds, listing: targetListingFromPlan }: CopyPlan,
+  { cluster, missing: missingSnapshotIds, listing: targetListingFromPlan, suspects }: CopyPlan,
   { signal, onCopied, onSnapshot, warn }: PlannedCopyOptions = {},
 ): Promise<CopiedSnapshots> {
   try {
@@ -63,7 +63,7 @@ export async function copyPlannedSnapshots(
       await renewRootCopyAndIdleFlags(targetCluster, targetListingFromPlan);
       await copyClusterConfigObjects(source, target, cluster, targetListingFromPlan.configs, warn);
     }
-    const lossMarkers = await readLossMarkers(source, cluster);
+    const lossMarkers = { ...(await readLossMarkers(source, cluster)), suspects };
     // List the target again, because the plan may be hours old.
     let targetListing = await listTargetObjects(target, cluster, lossMarkers, pruneWaitOptions);
     for (const snapshot of missingSnapshotIds) {

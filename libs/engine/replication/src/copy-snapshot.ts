@@ -15,6 +15,7 @@ import {
   readLossMarkers,
   findAndProtectRequiredObjects,
 } from './required-objects.ts';
+import { listReadableDigests, readBackTarget } from './read-back-target.ts';
 import { copyJournal } from './copy-journal.ts';
 
 interface CopyOptions extends Pick<ChangeLogCopyOptions, 'recoveryWindowMs'> {
@@ -54,7 +55,8 @@ interface SnapshotPlace {
  * Copies a snapshot, still encrypted, to another store with the same keys. No key is needed, because the
  * record lists its objects unencrypted and each is verified against its digest before it is uploaded.
  *
- * Objects that the target already has are skipped, so a second call resumes an interrupted one. The record is
+ * Objects that the target already has are skipped, so a second call resumes an interrupted one. A share of them is
+ * read back, and corrupt ones are replaced. The record is
  * stored last, and the copy counts only when a listing of the target shows all objects. The cluster's change
  * log is copied too.
  *
@@ -88,10 +90,17 @@ async function copyObjectsAndRecord(
 ): Promise<CopiedSnapshot> {
   const snapshotLocation = { cluster, snapshot };
   const record = await readEncryptedRecord(from, cluster, snapshot);
-  const lossMarkers = await readLossMarkers(from, cluster);
+  let lossMarkers = await readLossMarkers(from, cluster);
   const targetCluster = { store: to, id: cluster };
   const pruneWaitOptions = { signal, onWait: warn };
-  const targetListing = await listTargetObjects(to, cluster, lossMarkers, pruneWaitOptions);
+  let targetListing = await listTargetObjects(to, cluster, lossMarkers, pruneWaitOptions);
+  const { needs } = record;
+  if (
+    (await readBackTarget(targetCluster, targetListing.listing, { snapshot, needs }, { warn })).length > 0
+  ) {
+    lossMarkers = { ...lossMarkers, suspects: listReadableDigests(targetListing.listing) };
+    targetListing = await listTargetObjects(to, cluster, lossMarkers, pruneWaitOptions);
+  }
   const {
     since: listedAt,
     targetObjects,
@@ -100,7 +109,7 @@ async function copyObjectsAndRecord(
     from,
     to,
     snapshotLocation,
-    record.needs,
+    needs,
     lossMarkers,
     targetListing,
     pruneWaitOptions,

@@ -4,6 +4,7 @@ export { copyClusterConfigObjects } from './copy-record.ts';
 export { copySnapshot } from './copy-snapshot.ts';
 export { copyKeyFiles, createStoreWithCopiedKeys, haveSameKeys, type StoreLike } from './key-files.ts';
 export { type CopyPlan, type FailedCopy, planCopy, rethrowUnlessSnapshotError } from './plan-copy.ts';
+export { requireIntactReencryptedCopy } from './read-back-reencrypted.ts';
 export { reencryptChangeLog } from './reencrypt-change-log.ts';
 export { reencryptSnapshot } from './reencrypt-snapshot.ts';
 export { copyJournal, copyPolicyToOtherKeys } from './copy-journal.ts';

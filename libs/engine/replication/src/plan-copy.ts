@@ -1,15 +1,19 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import {
   type ClusterListing,
+  ignoreObjectError,
+  type KeyRing,
   KlosetStoreError,
   listClusterObjects,
   type NeededObject,
+  readDamagedDigests,
   type Store,
 } from '@etcd-kloset/kloset';
 import { isStorageError } from '@etcd-kloset/storage';
 import { abortableStore, preferAbortReason, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
-import { readEncryptedRecord } from './copy-record.ts';
+import { copyRecord, readEncryptedRecord } from './copy-record.ts';
 import { requireSameKeys } from './key-files.ts';
+import { listReadableDigests, type ReadBackOptions, readBackTarget } from './read-back-target.ts';
 import { findRequiredObjects, readLossMarkers } from './required-objects.ts';
 import { createTargetObjectIndex } from './target-objects.ts';
 
@@ -38,6 +42,14 @@ export interface CopyPlan {
   readonly chunks: ReadonlyMap<string, number>;
   /** The content of the target at the time of planning. */
   readonly listing: ClusterListing;
+  /** The digests of the target's objects that must be read before they are reused. */
+  readonly suspects: readonly string[];
+}
+
+interface PlanOptions extends ReadBackOptions {
+  /** Any key of the stores, with which the target's damage notes are read. */
+  readonly ring?: KeyRing | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -51,18 +63,39 @@ export async function planCopy(
   to: Store,
   cluster: string,
   snapshots: readonly string[],
-  signal?: AbortSignal,
+  options: PlanOptions = {},
 ): Promise<CopyPlan> {
+  const { signal } = options;
   try {
     signal?.throwIfAborted();
     requireSameKeys(from, to);
     const source = abortableStore(from, signal);
     const target = abortableStore(to, signal);
     const targetListing = await listClusterObjects({ store: target, id: cluster });
-    return await planCopyFromListing(source, target, cluster, snapshots, targetListing);
+    const suspects = await findSuspects(source, target, cluster, snapshots.at(-1), targetListing, options);
+    return await planCopyFromListing(source, target, cluster, snapshots, targetListing, suspects);
   } catch (error) {
     throw preferAbortReason(error, signal);
   }
+}
+
+/** One corrupt object of the newest snapshot makes all objects of the target suspect. */
+async function findSuspects(
+  from: Store,
+  to: Store,
+  cluster: string,
+  snapshot: string | undefined,
+  listing: ClusterListing,
+  { ring, ...options }: PlanOptions,
+): Promise<string[]> {
+  if (snapshot === undefined || listing.chunks.size === 0) return [];
+  const target = { store: to, id: cluster };
+  // The plan reports an unreadable record.
+  const { needs = [] } = (await ignoreObjectError(readEncryptedRecord(from, cluster, snapshot))) ?? {};
+  if ((await readBackTarget(target, listing, { snapshot, needs }, options)).length > 0)
+    return listReadableDigests(listing);
+  if (ring === undefined) return [];
+  return [...(await readDamagedDigests({ ...target, ring }, listing.notes, () => undefined))];
 }
 
 async function planCopyFromListing(
@@ -71,10 +104,11 @@ async function planCopyFromListing(
   cluster: string,
   snapshots: readonly string[],
   listing: ClusterListing,
+  suspects: readonly string[],
 ): Promise<CopyPlan> {
   const snapshotIdsInTarget = new Set(listing.snapshots);
   const lossMarkers = await readLossMarkers(from, cluster);
-  const targetObjects = createTargetObjectIndex(to, cluster, listing, lossMarkers.replaced);
+  const targetObjects = createTargetObjectIndex(to, cluster, listing, { ...lossMarkers, suspects });
   /** Each object is copied once, however many snapshots need it. */
   const objectsToCopyByDigest = new Map<string, NeededObject>();
   const missingSnapshotIds: string[] = [];
@@ -94,6 +128,8 @@ async function planCopyFromListing(
     );
     const missingObjects = requiredObjects.filter((need) => !targetObjects.has(need));
     if (missingObjects.length === 0 && snapshotIdsInTarget.has(snapshot)) {
+      // This only compares the records, because the target has one.
+      if (snapshot === snapshots.at(-1)) await copyRecord(to, cluster, snapshot, record, true);
       presentSnapshotIds.push(snapshot);
       return;
     }
@@ -125,6 +161,7 @@ async function planCopyFromListing(
         .map(({ digest, size }) => [digest, size]),
     ),
     listing,
+    suspects,
   };
 }
 

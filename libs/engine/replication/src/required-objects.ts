@@ -26,6 +26,8 @@ interface LossMarkers {
   readonly replaced: readonly string[];
   /** The ids of snapshots that have permanently lost data. They are copied without it. */
   readonly incomplete: ReadonlySet<string>;
+  /** The digests of further objects that the target may have in a corrupt state. */
+  readonly suspects?: readonly string[] | undefined;
 }
 
 export async function readLossMarkers(
@@ -142,7 +144,7 @@ export async function listTargetObjects(
   const reusableListing = await listReusableObjects({ store: to, id: cluster }, options);
   return {
     ...reusableListing,
-    targetObjects: createTargetObjectIndex(to, cluster, reusableListing.listing, lossMarkers.replaced),
+    targetObjects: createTargetObjectIndex(to, cluster, reusableListing.listing, lossMarkers),
   };
 }
 
@@ -179,7 +181,7 @@ export async function findAndProtectRequiredObjects(
     to,
     snapshotLocation.cluster,
     reusableListing.listing,
-    lossMarkers.replaced,
+    lossMarkers,
   );
   return {
     ...reusableListing,

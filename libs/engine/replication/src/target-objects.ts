@@ -18,7 +18,7 @@ import { corruptTargetError } from './copy-record.ts';
 export interface TargetObjects {
   readonly listing: ClusterListing;
   /**
-   * Call this before `has`. It reads each needed object that either store has marked as lost, to see if it is
+   * Call this before `has`. It reads each needed object that is suspect, or marked as lost in either store, to see if it is
    * intact.
    */
   verifySuspectObjects(needs: readonly NeededObject[]): Promise<void>;
@@ -33,16 +33,20 @@ export interface TargetObjects {
 
 const CHECK_LIMITS = { atOnce: 4 };
 
-/** @param suspectDigests the digests of objects that are marked as lost in the source */
+/** @param source the digests of objects that are marked as lost in the source, and of other suspects */
 export function createTargetObjectIndex(
   to: Store,
   cluster: string,
   listing: ClusterListing,
-  suspectDigests: readonly string[],
+  source: { readonly replaced: readonly string[]; readonly suspects?: readonly string[] | undefined },
 ): TargetObjects {
   const sizesByKindAndDigest = { chunk: new Map(listing.chunks), table: new Map(listing.tables) } as const;
   const clusterLocation = { store: to, id: cluster };
-  const digestsToCheck = new Set([...suspectDigests, ...listing.markers.replaced]);
+  const digestsToCheck = new Set([
+    ...source.replaced,
+    ...(source.suspects ?? []),
+    ...listing.markers.replaced,
+  ]);
   const isDamagedByDigest = new Map<string, boolean>();
   return {
     listing,

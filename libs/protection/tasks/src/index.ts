@@ -5,6 +5,7 @@ export {
   readBackupAnswer,
   storeBackupRequest,
 } from './backup-requests.ts';
+export { checkCopy } from './check-copy.ts';
 export { readLastResult, readTaskSchedule, type TaskSchedule } from './due-tasks.ts';
 export { findLastDueTime, listNextDueTimes } from './cron-times.ts';
 export { findDueCopyResult, type PendingCopy } from './due-copies.ts';

@@ -40,8 +40,8 @@ export interface TaskSettings extends Pick<ForgetOptions, 'labels'> {
   readonly drill?:
     | (Pick<DrillOptions, 'probe'> & { readonly etcd: string; readonly etcdutl?: string | undefined })
     | undefined;
-  /** Copies the cluster to a second store, and resolves to whether everything was copied. */
-  readonly replicate?: (() => Promise<boolean>) | undefined;
+  /** Copies the cluster to a second store, and resolves to why that store is not an intact copy. */
+  readonly replicate?: (() => Promise<TaskFailure | undefined>) | undefined;
   /** Replaces the plain plan of retention. If it resolves to undefined, nothing is forgotten. */
   readonly planRetention?: (cluster: Cluster) => Promise<ForgetPlan | undefined>;
   /** See `RetentionPruneOptions`. */
@@ -101,8 +101,7 @@ async function extendLocks(
 }
 
 async function replicate(_cluster: Cluster, { settings }: TaskContext): Promise<TaskOutcome> {
-  if (await settings.replicate!()) return {};
-  return { failure: { code: 'copy.incomplete', message: 'some backups could not be copied' } };
+  return { failure: await settings.replicate!() };
 }
 
 /**
@@ -189,17 +188,27 @@ async function check(
   });
   for (const warning of checked.warnings) report.warn(warning);
   report.note(`checked ${formatCountWithNoun(checked.objects, 'object')}`);
-  const failure = {
-    code: 'store.damaged',
-    message: `the check found ${formatCountWithNoun(checked.problems.length, 'problem')}`,
-    advice: 'Run `etcd-kloset check`, which names them.',
-  };
   return {
-    failure: checked.problems.length === 0 ? undefined : failure,
+    failure: findCheckFailure(checked),
     // A writer key cannot store a report.
     storesResult: cluster.ring.role !== 'writer',
     refusal,
     checked,
+  };
+}
+
+function findCheckFailure({ problems, skipped }: CheckResult): TaskFailure | undefined {
+  if (problems.length > 0)
+    return {
+      code: 'store.damaged',
+      message: `the check found ${formatCountWithNoun(problems.length, 'problem')}`,
+      advice: 'Run `etcd-kloset check`, which names them.',
+    };
+  if (skipped.length === 0) return undefined;
+  return {
+    code: 'check.incomplete',
+    message: skipped[0]!,
+    advice: 'Give the check a current key, and credentials that can read the whole store.',
   };
 }
 

@@ -1,6 +1,7 @@
 /* Describes a host to the dispatcher of maintenance, which the services' workers use too. */
 import { listClusters } from '@etcd-kloset/kloset';
 import {
+  checkCopy,
   type MaintenanceTask,
   runDueTasks,
   runTask,
@@ -69,6 +70,18 @@ export async function replicateNow(context: UnitContext): Promise<void> {
   if (context.replicate !== undefined) await runTask(toTaskRunner(context, { overrides: {} }), 'replication');
 }
 
+/** Nothing else checks the second store, so its damage is a failure of the replication. */
+async function copyAndCheck(
+  { clusterName, report, signal }: UnitContext,
+  replicate: NonNullable<UnitContext['replicate']>,
+): Promise<TaskFailure | undefined> {
+  let checkFailure: TaskFailure | undefined;
+  const isComplete = await replicate(clusterName, async (copy) => {
+    checkFailure ??= await checkCopy(copy, { settings: { overrides: {} }, report, signal });
+  });
+  return isComplete ? checkFailure : { code: 'copy.incomplete', message: 'some backups could not be copied' };
+}
+
 const KEY_PURPOSES = { writer: 'read', keeper: 'keep', owner: 'decrypt' } as const;
 
 function toTaskRunner(context: UnitContext, settings: TaskRunner['settings']): TaskRunner {
@@ -78,7 +91,7 @@ function toTaskRunner(context: UnitContext, settings: TaskRunner['settings']): T
     ...(settings.readData === true && { check: 'decrypt' }),
   };
   return {
-    settings: { ...settings, replicate: replicate && (() => replicate(clusterName)) },
+    settings: { ...settings, replicate: replicate && (() => copyAndCheck(context, replicate)) },
     report,
     signal,
     withCluster: (task, work) =>

@@ -53,8 +53,13 @@ export interface UnitContext {
   ) => Promise<SnapshotSummary>;
   /** Backs up continuously until the signal is aborted. */
   readonly follow: (signal: AbortSignal) => Promise<unknown>;
-  /** Resolves to whether everything was copied. Undefined if backup.env names no second store. */
-  readonly replicate: ((clusterName: string | undefined) => Promise<boolean>) | undefined;
+  /**
+   * Resolves to whether everything was copied, and calls `afterCopy` while the second store is open. Undefined if backup.env
+   * names no second store.
+   */
+  readonly replicate:
+    | ((clusterName: string | undefined, afterCopy: (copy: Cluster) => Promise<void>) => Promise<boolean>)
+    | undefined;
 }
 
 /** Storage errors are retried only briefly, because the next round follows within a minute. */

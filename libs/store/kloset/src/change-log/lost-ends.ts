@@ -64,7 +64,10 @@ async function readExpiredBeforeMs(cluster: Cluster): Promise<number> {
   return Math.max(0, ...pruneEntries.map(({ body }) => Date.parse(body.before)));
 }
 
-function getTimelineKey({ etcdCluster, timeline }: Pick<TimelineSegment, 'etcdCluster' | 'timeline'>): string {
+function getTimelineKey({
+  etcdCluster,
+  timeline,
+}: Pick<TimelineSegment, 'etcdCluster' | 'timeline'>): string {
   return buildClusterTimelineKey(etcdCluster, timeline);
 }
 
@@ -135,7 +138,12 @@ function findMissingEnds(extent: ChangeLogExtent, segments: readonly TimelineSeg
     (highest, each) => (each.to > each.after ? Math.max(highest, each.to) : highest),
     after,
   );
-  const end = { after: reachedRevision, to, newestIds: [lastId], next: { id: lastId, etcdCluster, timeline, isLost: true } };
+  const end = {
+    after: reachedRevision,
+    to,
+    newestIds: [lastId],
+    next: { id: lastId, etcdCluster, timeline, isLost: true },
+  };
   const [first] = remaining;
   if (first === undefined || reachedRevision === after) return [end];
   const previous = first.previous ?? firstId;

@@ -234,7 +234,13 @@ describe('a check of the change log', () => {
         cluster,
         { changeLog } as PruneDecision,
         new ObjectDeleter(test.store, { dryRun: false, signal: undefined }, () => undefined),
-        { now: time, dryRun: false, signal: undefined, warn: () => undefined, onExpiring: (before) => recordExpiry(cluster, before) },
+        {
+          now: time,
+          dryRun: false,
+          signal: undefined,
+          warn: () => undefined,
+          onExpiring: (before) => recordExpiry(cluster, before),
+        },
       );
     };
     beforeEach(async () => {

@@ -62,7 +62,9 @@ export async function checkChangeLog(
   const deletedSegments = new Set(listDeletedSegments(clusterId, check.removed));
   const allObjects = sortUniqueById([...existingObjects, ...deletedSegments]);
   const mustReadAllObjects = check.mustReadChangeLog() || allObjects.length === 0;
-  const indexed = mustReadAllObjects ? undefined : await checkIndexedHeaders(check, snapshots, recordedExtents);
+  const indexed = mustReadAllObjects
+    ? undefined
+    : await checkIndexedHeaders(check, snapshots, recordedExtents);
   const shouldReadAllObjects = mustReadAllObjects || indexed?.suspectsLoss === true;
   // A partial check selects segments by the random suffix of their id, which is evenly distributed like a digest.
   const objectsToRead = allObjects.filter(
@@ -205,9 +207,9 @@ async function reportLossesAndGaps(
   recordedExtents: readonly ChangeLogExtent[],
 ): Promise<boolean> {
   const { id: clusterId, cluster, report, options } = check;
-  const unacknowledgedHoles = (await findChangeLogLosses(cluster!, segments, snapshots, recordedExtents)).filter(
-    ({ isAcknowledged }) => !isAcknowledged,
-  );
+  const unacknowledgedHoles = (
+    await findChangeLogLosses(cluster!, segments, snapshots, recordedExtents)
+  ).filter(({ isAcknowledged }) => !isAcknowledged);
   // List the objects again before reporting a hole, because a prune may have deleted or merged some while they were read.
   const currentObjects =
     unacknowledgedHoles.length === 0 ? listed : await listAllChangeLogObjects(cluster!, options.signal);

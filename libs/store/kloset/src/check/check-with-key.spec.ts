@@ -199,7 +199,11 @@ describe('a check with a key', () => {
     const result = await checkStore(test, { ring: old });
     expect(result).toMatchObject({ sound: true, problems: [] });
     expect(result.skipped).toContainEqual(expect.stringContaining('key epoch 2'));
-    expect(await checkStore(test, { ring: rotated.ring })).toMatchObject({ sound: true, warnings: [], skipped: [] });
+    expect(await checkStore(test, { ring: rotated.ring })).toMatchObject({
+      sound: true,
+      warnings: [],
+      skipped: [],
+    });
   });
 
   it('finds snapshots written with retired keys, and damaged epoch files', async () => {
