@@ -548,7 +548,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
       '--key-file',
       `${folder}/identity.txt`,
     ];
-    const restore = ['restore', 'latest', '--time', 'now', '--output', `${folder}/newest.db`];
+    const restore = ['restore', 'latest', '--output', `${folder}/newest.db`];
     const newestSegment = keys.findLast((key) => key.startsWith('prod/followed/'))!;
     await minio.request('DELETE', `/locked/${newestSegment}`);
     expect((await runCommand([...restore, ...owner], minio.credentials)).stderr).toContain(

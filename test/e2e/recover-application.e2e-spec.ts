@@ -220,7 +220,7 @@ await describeWith(requireEtcd('3.5'), 'an application other than Kubernetes', (
       ]);
       try {
         await host.put('config', value);
-        const get = ['get', 'latest', 'config', '--time', 'now', ...inStore()];
+        const get = ['get', 'latest', 'config', ...inStore()];
         await pollUntil(async () => (await runCommand(get)).stdout.includes(value), { intervalMs: 300 });
       } finally {
         follower.process.kill();
@@ -240,7 +240,7 @@ await describeWith(requireEtcd('3.5'), 'an application other than Kubernetes', (
     host.switchOn();
     await host.get('config');
     const { stderr } = await tryRecover(host);
-    const offer = /Recover the newest stored write: .*? (recover \d{8}t.*)\n.*Or only the snapshot/;
+    const offer = /Recover the newest stored write: .*? (recover \d{8}t.*)/;
     expect(stderr).toMatch(offer);
 
     cpSync(`${store}-late`, store, { recursive: true, force: false });

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
@@ -62,13 +62,14 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
     }
   }
 
+  let snapshot: string;
   let good: number;
   let mistake: number;
 
   beforeAll(async () => {
     await host.put('a', 'of the backup');
     const cluster = [...owner, '--cluster', 'prod', '--endpoints', host.endpoint];
-    await runJson(['backup', ...cluster]);
+    snapshot = (await runJson<{ id: string }>(['backup', ...cluster])).id;
     follower = startCommand(['follow', ...cluster, '--interval', '10s']);
     good = Number(await host.put('a', 'written since'));
     mistake = Number(await host.put('a', 'by mistake'));
@@ -77,15 +78,11 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
     expect((await follower.result).code).toBe(0);
   });
 
-  it('warns that the latest snapshot lacks newer changes, which --time now restores', async () => {
-    const latest = await recover('latest');
-    expect(latest.stderr).toMatch(
-      new RegExp(`the change log has newer changes .* revision ${mistake} .* add --time now to include them`),
-    );
-    expect([latest.code, await host.get('a')]).toEqual([0, 'of the backup']);
-    const now = await recover('--time', 'now');
-    expect(now.stderr).not.toContain('the change log has newer changes');
-    expect([now.code, await host.get('a')]).toEqual([0, 'by mistake']);
+  it('restores only the snapshot for its id, and the newest stored write for `latest`', async () => {
+    const named = await recover(snapshot);
+    expect(named.stderr).toContain(`the store has later writes, up to revision ${mistake} `);
+    expect([named.code, await host.get('a')]).toEqual([0, 'of the backup']);
+    expect([(await recover('latest')).code, await host.get('a')]).toEqual([0, 'by mistake']);
   });
 
   it.each([
@@ -128,54 +125,50 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
       ['recover', ...owner, '--host-root', host.root],
       host.environment,
       [
-        ['Recover from (1, 2 or 3) [1]: ', ''],
+        [QUESTION, '3'],
+        [QUESTION, ''],
         ['Type yes: ', 'no'],
       ],
     );
-    expect(output).toMatch(/1\. From this member[^]*Recovery of prod from a member's data[^]*Type yes: no/);
+    expect(output).toMatch(/1\. From this member[^]*Type 1 or 2[^]*Recovery of prod from a member's data[^]*Type yes: no/);
     expect(output.match(/Diagnosis:/g)).toHaveLength(1);
   });
 
-  needs(TERMINAL).describe('in a terminal, after etcd has lost its data', () => {
-    const answer = (choice: string): ReturnType<typeof runInTerminal> =>
-      runInTerminal(['recover', ...owner, '--host-root', host.root], host.environment, [
-        [QUESTION, choice],
-        ['Type yes: ', 'yes'],
-      ]);
-    const dataDir = (): string => path.join(host.root, 'var/lib/etcd/member');
+  async function loseData(): Promise<void> {
+    execFileSync(path.join(host.root, 'bin/systemctl'), ['stop', 'etcd.service']);
+    while (host.isRunning) await sleep(50);
+    rmSync(path.join(host.root, 'var/lib/etcd/member'), { recursive: true, force: true });
+  }
 
-    beforeEach(async () => {
-      execFileSync(path.join(host.root, 'bin/systemctl'), ['stop', 'etcd.service']);
-      while (host.isRunning) await sleep(50);
-      rmSync(dataDir(), { recursive: true, force: true });
-    });
+  needs(TERMINAL).it('restores the newest stored write in a terminal, after etcd has lost its data', async () => {
+    await loseData();
+    const { code, output } = await runInTerminal(['recover', ...owner, '--host-root', host.root], host.environment, [
+      ['Type yes: ', 'yes'],
+    ]);
+    expect(output.match(/Diagnosis:/g)).toHaveLength(1);
+    expect(output).toContain('etcd-kloset recover latest --');
+    expect({ code, output }).toMatchObject({ code: 0 });
+    expect(await host.get('a')).toBe('by mistake');
+  });
 
-    it.each([
-      ['', 'the newest stored write', 'by mistake'],
-      ['2', 'the latest snapshot', 'of the backup'],
-    ])('the answer "%s" restores %s', async (choice, _, value) => {
-      const { code, output } = await answer(choice);
-      expect(output).toMatch(
-        new RegExp(`1\\. From the newest stored write: revision ${mistake} [^]*\\n2\\. From snapshot`),
-      );
-      expect(output.match(/Diagnosis:/g)).toHaveLength(1);
-      expect(output).toMatch(/recover \d{8}t\S+ --time now /);
-      expect({ code, output }).toMatchObject({ code: 0 });
-      expect(await host.get('a')).toBe(value);
-    });
+  it('keeps the data of an undone recovery out of `latest`', async () => {
+    const readLatest = async (): Promise<number> =>
+      (await runJson<{ revision: number }>(['recover', 'latest', ...owner, '--dry-run', '--host-root', host.root], host.environment)).revision;
+    expect((await recover(snapshot)).code).toBe(0);
+    await runJson(['backup', ...owner, '--cluster', 'prod', '--endpoints', host.endpoint]);
+    expect(await readLatest()).toBeGreaterThan(mistake);
+    expect([(await recover('--undo')).code, await host.get('a')]).toEqual([0, 'by mistake']);
+    expect(await readLatest()).toBe(mistake);
+  });
 
-    it('any other answer is asked for again, and changes nothing', async () => {
-      const { code, output } = await runInTerminal(
-        ['recover', ...owner, '--host-root', host.root],
-        host.environment,
-        [
-          [QUESTION, '3'],
-          [QUESTION, '2'],
-          ['Type yes: ', 'no'],
-        ],
-      );
-      expect([code, output]).toEqual([1, expect.stringMatching(/Type 1 or 2[^]*the plan was not confirmed/)]);
-      expect(existsSync(dataDir())).toBe(false);
-    });
+  it('refuses `latest` if the change log is corrupt, with a diagnosis and a command that works', async () => {
+    await loseData();
+    const changeLog = path.join(owner[1]!, 'followed');
+    for (const entry of readdirSync(changeLog, { recursive: true, withFileTypes: true }))
+      if (entry.isFile()) writeFileSync(path.join(entry.parentPath, entry.name), 'corrupt');
+    const { code, stderr } = await recover();
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/Diagnosis:[^]*cannot be restored: .* is corrupt/)]);
+    const [, ...offered] = stderr.trim().split('\n').at(-1)!.trim().split(' ');
+    expect([(await runCommand(offered, host.environment)).code, await host.get('a')]).toEqual([0, 'of the backup']);
   });
 });

@@ -227,7 +227,7 @@ await describeWith(requireEtcd(), 'the diagnosis of recover', (tools) => {
     expectResult(
       await recover('--yes'),
       1,
-      /Diagnosis:[^]*\n1\. From snapshot .*\(recommended\)\n.*\n2\. From this member/,
+      /Diagnosis:[^]*\n1\. From the newest stored write.*\(recommended\)\n.*\n2\. From this member/,
     );
     expectResult(
       await recover('--from-member', '--yes'),

@@ -114,7 +114,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     expect(undecided.stderr).toMatch(
       /From this member: revision \d+.*\n +etcd-kloset recover --from-member /,
     );
-    expect(undecided.stderr).toMatch(new RegExp(`From snapshot ${snapshot}[\\s\\S]*2 keys changed`));
+    expect(undecided.stderr).toMatch(/From the newest stored write: .*2 keys changed.*\n +etcd-kloset recover latest /);
 
     const asked = await recover(one, snapshot);
     expect(asked).toMatchObject({ code: 1, stdout: '' });

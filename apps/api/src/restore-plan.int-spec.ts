@@ -16,20 +16,20 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the restore pl
       await etcd.etcdctl(['put', key, 'value']);
       snapshot = await store.backUp('prod', etcd.endpoints);
     }
-    const [older] = await putRecords(store, 'no-quorum', [
+    const [older] = await putRecords(store, 'corrupt-member', [
       { time: new Date(Date.now() - 60_000) },
-      { time: new Date(), proof: 'unproven' },
+      { time: new Date(), proof: 'mismatch', revision: 1_000_000 },
     ]);
     verified = older!;
     return {};
   });
 
-  it('names the older verified snapshot if the latest one is unverified', async () => {
-    const { body } = await call(system.api, 'resolveRestorePoint', 200, { params: { cluster: 'no-quorum' } });
-    expect(body).toMatchObject({
-      verified: false,
-      warnings: [expect.stringContaining(`The newest verified snapshot is ${verified}`)],
-    });
+  it('offers the older verified snapshot if the members have contradicted the latest one', async () => {
+    const params = { cluster: 'corrupt-member' };
+    const { body } = await call(system.api, 'resolveRestorePoint', 409, { params });
+    expect([body.code, body.restorePoint]).toEqual(['moment.doubtful', { snapshot: verified }]);
+    const offered = await call(system.api, 'resolveRestorePoint', 200, { params, query: body.restorePoint });
+    expect(offered.body).toMatchObject({ snapshot: verified, verified: true });
   });
 
   it('refuses a restore point that needs a lost chunk, and plans an earlier one that does not', async () => {

@@ -71,12 +71,15 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
     }
   }
 
-  it('plan the latest snapshot, and warn that the change log has newer writes', async () => {
-    const { body } = await call(api, 'readRestorePlan', 200, plan({}));
-    expect(body).toMatchObject({ snapshot: ids.shop, store: 'main', revision: 3, bumpRevision: 1e9 });
-    expect(body.warnings).toContainEqual(
-      expect.stringContaining('newer changes than this snapshot, up to revision 5'),
-    );
+  it('plan and download the newest stored write for `latest`, and only the snapshot for its id', async () => {
+    const newest = (await call(api, 'readRestorePlan', 200, plan({}))).body;
+    expect(newest).toMatchObject({ snapshot: ids.shop, store: 'main', revision: 5, bumpRevision: 1e9 });
+    const request = { key: 'operator', params: { snapshot: 'latest' }, body: { cluster: 'shop' } } as const;
+    const { ticket } = (await call(api, 'createTicket', 200, request)).body;
+    expect((await download(ticket)).headers.get('content-disposition')).toContain('-at-5');
+
+    const { body } = await call(api, 'readRestorePlan', 200, plan({}, ids.shop));
+    expect(body).toMatchObject({ revision: 3, newerChanges: { revision: 5 } });
     expect((await (await download(await issue({}))).bytes()).length).toBe(body.bytes);
   });
 
@@ -115,7 +118,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
       for (const query of [plan({ cluster: 'lost' }), plan({ cluster: 'lost', time: 'now' })]) {
         const { body } = await call(api, 'readRestorePlan', 409, query);
         expect(body.detail).toContain('etcd lost its data: lost was at revision 3');
-        expect(body.advice).toContain(`the snapshot ${snapshot} with the time "now"`);
+        expect(body.restorePoint).toEqual({ snapshot, time: 'now' });
         expect(body.advice).not.toContain('etcd-kloset recover');
       }
       const { body } = await call(

@@ -97,7 +97,7 @@ Examples:
   ${PROGRAM} setup --ssh cp1,cp2,cp3 --store s3://etcd-backups/prod
 
   # recover that cluster to its newest stored write, after you confirm a plan
-  ${PROGRAM} recover --ssh cp1,cp2,cp3 --time now --store s3://etcd-backups/prod --key-file identity.txt
+  ${PROGRAM} recover latest --ssh cp1,cp2,cp3 --store s3://etcd-backups/prod --key-file identity.txt
 
   # without setup: create a store, and a writer key for the machine that takes the backups
   ${PROGRAM} init /srv/backups/etcd --generate-identity ~/etcd-backups.key

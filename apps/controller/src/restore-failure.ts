@@ -1,3 +1,4 @@
+import { type ApiProblem } from '@etcd-kloset/client';
 import { isPermanentApiError } from './api/kloset-api.ts';
 import { formatWithAdvice, KubeApiError } from './errors.ts';
 import { TargetProblem } from './target-problem.ts';
@@ -55,8 +56,16 @@ export function toPermanentFailure(
       code: error.reason === 'NotAllowed' ? 'restore-run.not-allowed' : 'restore-run.unsupported',
       message: error.message,
     };
-  if (isPermanentApiError(error)) return { code: error.code, message: formatWithAdvice(error) };
+  if (isPermanentApiError(error)) return { code: error.code, message: formatApiRefusal(error) };
   if (error instanceof KubeApiError && error.status < 500 && !TEMPORARY_STATUSES.includes(error.status))
     return { code: error.code, message: error.message };
   return undefined;
+}
+
+/** A run cannot be changed, so a refusal of its restore point gives the fields for a new one. */
+function formatApiRefusal(error: ApiProblem): string {
+  const offeredPoint = error.problem?.restorePoint;
+  if (offeredPoint === undefined) return formatWithAdvice(error);
+  const fields = Object.entries(offeredPoint).map(([name, value]) => `from.${name}: ${value}`);
+  return `${formatWithAdvice(error)} For that, create a new run with ${fields.join(' and ')}.`;
 }

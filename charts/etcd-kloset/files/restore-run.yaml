@@ -58,7 +58,7 @@ spec:
                       maxLength: 40
                     snapshot:
                       type: string
-                      description: A snapshot id, or `latest`.
+                      description: A snapshot id, or `latest` for the newest stored write.
                       default: latest
                       pattern: ^[a-z0-9-]+$
                       maxLength: 64

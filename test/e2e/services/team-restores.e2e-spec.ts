@@ -384,7 +384,7 @@ await describeWith(
       }
       const { stderr } = await runAsTeam(...(await awaitAlert('etcd unavailable', 'recover')));
       // The diagnosis offers the data of the remaining member, and the newest stored write. Both must work.
-      for (const pattern of [/etcd-kloset recover .*--time now .*/, /etcd-kloset init .*/]) {
+      for (const pattern of [/etcd-kloset recover latest .*/, /etcd-kloset init .*/]) {
         await runBlock(`${pattern.exec(stderr)![0]} --yes`);
         for (const host of hosts)
           expect(

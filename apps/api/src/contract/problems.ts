@@ -174,6 +174,10 @@ export const problemSchema = z
     detail: z.string().meta({ description: 'A human-readable description of the error.' }),
     code: z.string().meta({ description: 'A stable error code for programs.' }),
     advice: z.string().optional().meta({ description: 'What can be done about it.' }),
+    restorePoint: z
+      .object({ snapshot: z.string(), revision: z.number().optional(), time: z.literal('now').optional() })
+      .optional()
+      .meta({ description: 'If `latest` is refused: the older or doubtful state that a request can name instead.' }),
     instance: z.string().meta({ description: 'The request id, which also appears in the API log.' }),
     errors: z
       .array(z.object({ at: z.string(), message: z.string() }))

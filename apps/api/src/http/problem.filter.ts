@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { STATUS_CODES } from 'node:http';
-import { isKlosetError, KlosetError } from '@etcd-kloset/errors';
+import { findOfferedPoint, isKlosetError, KlosetError } from '@etcd-kloset/errors';
 import { PLATFORM_TEAM_REMEDY } from '@etcd-kloset/health';
 import { toRedisError, toServiceAdvice } from '@etcd-kloset/jobs/internal';
 import { type Boot, PlatformError, WIDER_KEY_NEEDED, BOOT, type FileNames } from '@etcd-kloset/platform';
@@ -116,6 +116,7 @@ const RETRY_AFTER_SECONDS = 5;
 export function toProblem(thrown: unknown, requestId: string): ProblemAnswer {
   const error = toKlosetError(thrown);
   const status = getHttpStatusForCode(error.code);
+  const restorePoint = findOfferedPoint(error);
   return {
     problem: {
       type: `urn:etcd-kloset:problem:${error.code}`,
@@ -124,6 +125,7 @@ export function toProblem(thrown: unknown, requestId: string): ProblemAnswer {
       detail: error.message,
       code: error.code,
       ...(error.advice === undefined ? {} : { advice: toServiceAdvice(error.advice) }),
+      ...(restorePoint && { restorePoint }),
       instance: `urn:uuid:${requestId}`,
       ...listValidationErrors(error),
     },

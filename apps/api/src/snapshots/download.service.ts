@@ -1,3 +1,4 @@
+import { requireUncontradictedReplay } from '@etcd-kloset/catalog';
 import { formatKey, decodeLatin1, narrowToPrefix } from '@etcd-kloset/inspect';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
@@ -5,9 +6,9 @@ import {
   type SnapshotStream,
   type StreamOptions,
   buildGenericEtcdutlCommand,
+  determineVerificationStatus,
   newClusterToken,
   openSnapshot,
-  requireUnambiguousLatest,
   streamThroughSpool,
   streamSnapshot,
 } from '@etcd-kloset/restore';
@@ -43,7 +44,7 @@ export class DownloadService {
   async sendSnapshotFile(
     caller: Principal,
     snapshot: string,
-    query: InputOf<typeof routes.downloadSnapshot>['query'] & Pick<SendSnapshotOptions, 'transform'>,
+    query: InputOf<typeof routes.downloadSnapshot>['query'] & Pick<SendSnapshotOptions, 'transform' | 'isLatest'>,
     request: Request,
     response: Response,
   ): Promise<void> {
@@ -53,12 +54,6 @@ export class DownloadService {
       response,
     );
     const foundSnapshot = await this.finder.find(caller, resolvedQuery.snapshot, resolvedQuery);
-    if (resolvedQuery.snapshot === LATEST) {
-      const { store, ring } = await this.boot.stores.open(foundSnapshot.store, 'read');
-      await requireUnambiguousLatest(
-        await openSnapshot(store, ring, foundSnapshot.id, foundSnapshot.cluster),
-      );
-    }
     const disconnectSignal = createCloseSignal(response);
     const downloadSlot = await this.readLimits.downloads
       .take(tooManyDownloadsError, disconnectSignal)
@@ -72,7 +67,7 @@ export class DownloadService {
       const prefix = decodeQueryBytes(query.prefix, query.base64);
       await this.#sendFile(
         foundSnapshot,
-        { ...resolvedQuery, prefix, downloadSlot, disconnectSignal },
+        { isLatest: snapshot === LATEST, ...resolvedQuery, prefix, downloadSlot, disconnectSignal },
         request,
         response,
       );
@@ -117,6 +112,7 @@ export class DownloadService {
       revision,
       bumpRevision,
       transform,
+      isLatest,
     }: SendSnapshotOptions,
     request: Request,
     response: Response,
@@ -130,6 +126,9 @@ export class DownloadService {
           prefix === undefined ? snapshot : await narrowToPrefix(snapshot, prefix, signal),
           revision,
         );
+        const verification = await determineVerificationStatus(state);
+        if (isLatest === true) requireUncontradictedReplay(state, verification);
+        response.set('X-Kloset-Verification', verification.status);
         return prefix === undefined && transform !== undefined ? transform(state) : state;
       };
       const options = { revision, bumpRevision, partOf: transformSnapshot };
@@ -183,6 +182,8 @@ interface SendSnapshotOptions extends Omit<StreamOptions, 'partOf'> {
   readonly prefix: Uint8Array | undefined;
   /** Changes a snapshot that is sent without a prefix. */
   readonly transform?: StreamOptions['partOf'];
+  /** Whether the restore point was requested as `latest`, so that nobody has accepted doubtful data. */
+  readonly isLatest?: boolean | undefined;
   /** The download slot. It is released as soon as the rest of the file is spooled to disk. */
   readonly downloadSlot: Slot;
   /** Aborted when the client disconnects. */

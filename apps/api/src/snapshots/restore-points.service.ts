@@ -7,6 +7,7 @@ import {
   type RestorePointCatalog,
   type TargetTime,
 } from '@etcd-kloset/catalog';
+import { offerPointBeforeDeletion } from '@etcd-kloset/health';
 import { clusterByName } from '@etcd-kloset/kloset';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { type Principal, BOOT, type Boot, type OpenedStore } from '@etcd-kloset/platform';
@@ -83,8 +84,11 @@ export class RestorePointsService {
     options: Pick<RestoreRequest, 'allowIncomplete' | 'ignoresNewerWrites'>,
     signal?: AbortSignal,
   ): Promise<SelectedPoint & { readonly store: string }> {
-    return this.#lookUpRestorePoint(caller, query, (openedStore, request) =>
-      selectRestorePoint(openedStore, { ...request, ...options }, signal),
+    return this.#lookUpRestorePoint(caller, query, async (openedStore, request) =>
+      offerPointBeforeDeletion(
+        await selectRestorePoint(openedStore, { ...request, ...options }, signal),
+        (revision) => `choose the revision ${revision}`,
+      ),
     );
   }
 

@@ -61,7 +61,8 @@ export class SnapshotFinderService {
     }
     const unscannedStores =
       indexedSnapshot === undefined ? await retryAndListUnscannedStores(this.storeIndex, scope) : [];
-    const foundSnapshot = indexedSnapshot ?? (await rescanAndFind(this.storeIndex, id, scope));
+    const ownStore = cluster === undefined ? undefined : this.clusterAccess.findOwnStore(cluster);
+    const foundSnapshot = indexedSnapshot ?? (await rescanAndFind(this.storeIndex, id, scope, ownStore));
     const isVisible =
       foundSnapshot !== undefined && this.clusterAccess.maySee(principal, foundSnapshot.cluster);
     // If the cluster's own store was never scanned, the latest snapshot in another store may be an old copy.
@@ -98,17 +99,23 @@ export class SnapshotFinderService {
   }
 }
 
-/** Searches the index, reachable stores first. */
+/**
+ * Searches the index, reachable stores first.
+ *
+ * @param ownStore is preferred to a copy with the same snapshot, because it has the newest part of the change log
+ */
 function findInIndex(
   storeIndex: StoreIndexService,
   id: string,
   { cluster, store }: SnapshotScope,
+  ownStore?: string,
 ): FoundSnapshot | undefined {
   let newestCandidate: FoundSnapshot | undefined;
   let candidateClusterIndex: ClusterSnapshots | undefined;
   const storeStates = storeIndex
     .listStoreStates()
-    .filter(({ name }) => store === undefined || name === store);
+    .filter(({ name }) => store === undefined || name === store)
+    .sort((a, b) => Number(b.name === ownStore) - Number(a.name === ownStore));
   for (const storeState of [
     ...storeStates.filter(({ error }) => error === undefined),
     ...storeStates.filter(({ error }) => error !== undefined),
@@ -157,6 +164,7 @@ async function rescanAndFind(
   storeIndex: StoreIndexService,
   id: string,
   scope: SnapshotScope,
+  ownStore: string | undefined,
 ): Promise<FoundSnapshot | undefined> {
   const { cluster, store } = scope;
   const rescanPromises = storeIndex
@@ -166,7 +174,7 @@ async function rescanAndFind(
       cluster === undefined ? storeIndex.searchSnapshot(name, id) : storeIndex.updateCluster(name, cluster),
     );
   await waitForAllWithTimeout(rescanPromises, TIMEOUT_MS);
-  return findInIndex(storeIndex, id, scope);
+  return findInIndex(storeIndex, id, scope, ownStore);
 }
 
 /** The cold-storage state of a snapshot's chunks. It needs no owner key. */

@@ -1,5 +1,3 @@
-import { findDataLoss } from '@etcd-kloset/catalog';
-import { clusterByName, KlosetStoreError, readSummary } from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
 import { type AuthenticationPlan, getRevisionRange, streamOpenedSnapshot } from '@etcd-kloset/restore';
 import { planRestore } from '@etcd-kloset/restore-plan';
@@ -30,11 +28,7 @@ export class RestorePlanService {
   ): Promise<routes.RestorePlanView> {
     const { cluster, store } = await this.access.findAccessibleSnapshot(caller, reference, query);
     const restorePointQuery = { ...query, cluster, store, snapshot: reference };
-    const restorePoint = await this.restorePoints
-      .selectForRestore(withoutClusterLimit(caller), restorePointQuery, {}, signal)
-      .catch(async (error: unknown) => {
-        throw (await this.#rewriteDataLossAdvice(error, restorePointQuery)) ?? error;
-      });
+    const restorePoint = await this.restorePoints.selectForRestore(withoutClusterLimit(caller), restorePointQuery, {}, signal);
     const { base: baseSnapshot } = restorePoint;
     // Check access to the base snapshot too, because a time may resolve to an older snapshot with different labels.
     const foundSnapshot = await this.access.findAccessibleSnapshot(caller, baseSnapshot.summary.id, {
@@ -112,28 +106,6 @@ export class RestorePlanService {
     } finally {
       releaseSlot();
     }
-  }
-
-  /**
-   * Returns a data-loss error with advice for API users, or undefined for any other error. The original advice is a
-   * `recover` command, which would replace a host's etcd instead of this restore's destination.
-   */
-  async #rewriteDataLossAdvice(
-    error: unknown,
-    scope: { readonly cluster: string; readonly store: string },
-  ): Promise<Error | undefined> {
-    if (!(error instanceof KlosetStoreError) || error.context['reason'] !== 'data-loss') return undefined;
-    const { store, ring } = await this.boot.stores.open(scope.store, 'read');
-    const cluster = clusterByName(store, ring, scope.cluster);
-    const dataLoss = await findDataLoss(
-      cluster,
-      await readSummary(cluster, String(error.context['snapshot'])),
-    );
-    if (dataLoss === undefined) return undefined;
-    return new KlosetStoreError(error.code, error.message, {
-      advice: `To restore the last write before the loss, request the snapshot ${dataLoss.lastWrite.snapshot} with the time "now". An earlier time also works.`,
-      context: error.context,
-    });
   }
 }
 

@@ -1,7 +1,7 @@
 import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
-import { openSnapshot, requireUnambiguousLatest, withAuthFromSnapshot } from '@etcd-kloset/restore';
+import { openSnapshot, withAuthFromSnapshot } from '@etcd-kloset/restore';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type Response } from 'express';
 import { createTokenCipher, type Tokens } from '../auth/encrypted-tokens.ts';
@@ -12,7 +12,8 @@ import { type FoundSnapshot } from '../contract/routes/snapshots.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { DownloadService } from '../snapshots/download.service.ts';
 import { currentCallerName } from '../http/shared-pool.ts';
-import { RestoreAccessService } from '../snapshots/restore-access.service.ts';
+import { RestoreAccessService, withoutClusterLimit } from '../snapshots/restore-access.service.ts';
+import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { noteAccess, noteUsedBackup } from '../request-access.ts';
 
 /** The one restore point that a ticket grants. */
@@ -23,6 +24,7 @@ type TicketContent = {
   readonly snapshot: string;
   readonly revision?: number | undefined;
   readonly prefix?: string | undefined;
+  readonly isLatest?: boolean | undefined;
   readonly users?: FoundSnapshot | 'none' | undefined;
   /** Its purpose and approver, for the audit trail. */
   readonly detail?: string | undefined;
@@ -36,6 +38,7 @@ export class TicketsService {
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(RestoreAccessService) private readonly access!: RestoreAccessService;
   @Inject(DownloadService) private readonly downloads!: DownloadService;
+  @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
   readonly #ticketCipher: Tokens;
   readonly #stores: Boot['stores'];
 
@@ -48,16 +51,16 @@ export class TicketsService {
   async issue(
     caller: Principal,
     reference: string,
-    { revision, prefix, purpose, approvedBy, usersFrom, ...scope }: InputOf<typeof createTicket>['body'],
+    { revision: requestedRevision, prefix, purpose, approvedBy, usersFrom, ...scope }: InputOf<typeof createTicket>['body'],
   ): Promise<TicketView> {
-    const foundSnapshot = await this.access.findAccessibleSnapshot(caller, reference, scope);
-    if (reference === LATEST) {
-      const openedStore = await this.#stores.open(foundSnapshot.store, 'read');
-      await requireUnambiguousLatest(
-        await openSnapshot(openedStore.store, openedStore.ring, foundSnapshot.id, foundSnapshot.cluster),
-      );
-    }
-    const { cluster, store, id: snapshot } = foundSnapshot;
+    const { cluster, store, id } = await this.access.findAccessibleSnapshot(caller, reference, scope);
+    const isLatest = reference === LATEST;
+    const request = { cluster, store, snapshot: isLatest ? LATEST : id, revision: requestedRevision };
+    const { snapshot, revision } = isLatest
+      ? await this.restorePoints.find(withoutClusterLimit(caller), request)
+      : request;
+    // An older base snapshot may have other labels.
+    if (snapshot !== id) await this.access.findAccessibleSnapshot(caller, snapshot, { cluster, store });
     const ticketClaims: TicketContent = {
       requestedBy: caller.name,
       cluster,
@@ -80,7 +83,7 @@ export class TicketsService {
     noteAccess({ revision, details: { ticket: detail } });
     const expiresAt = Date.now() + TICKET_LIFETIME_MINUTES * 60_000;
     return {
-      ticket: await this.#ticketCipher.encrypt({ ...ticketClaims, users: usersSource, detail }, expiresAt),
+      ticket: await this.#ticketCipher.encrypt({ ...ticketClaims, users: usersSource, detail, isLatest }, expiresAt),
       expiresAt: new Date(expiresAt).toISOString(),
     };
   }
@@ -106,7 +109,7 @@ export class TicketsService {
       this.downloads.sendSnapshotFile(
         ticketPrincipal,
         snapshot,
-        { ...query, transform: replaceUsersTransform },
+        { ...query, transform: replaceUsersTransform, isLatest: ticketClaims.isLatest },
         request,
         response,
       ),

@@ -57,7 +57,7 @@ function buildRestoreSpecSchema(): Schema {
         maxLength: 40,
       },
       snapshot: {
-        ...stringSchema('A snapshot id, or `latest`.'),
+        ...stringSchema('A snapshot id, or `latest` for the newest stored write.'),
         default: 'latest',
         pattern: '^[a-z0-9-]+$',
         maxLength: 64,

@@ -18,7 +18,7 @@ export {
   type NewestWrite,
 } from './change-log-state.ts';
 export { mayBeFromOtherEtcd } from './abandoned-etcd.ts';
-export { refuseLatest } from './refuse-latest.ts';
+export { findDoubtfulSnapshotIds, requireUncontradictedReplay } from './doubtful-snapshots.ts';
 export { findFollowerLiveness } from './follower-liveness.ts';
 export { findMissingObjectsWarning } from './missing-objects.ts';
 export { listPrefixChanges, type PrefixChanges } from './prefix-changes.ts';

@@ -1,3 +1,4 @@
+import { ACCESS_ENTRY, appendJournalEntry } from '@etcd-kloset/kloset';
 import { findNewestWriteAfterSnapshot, readChangeLogState } from './change-log-state.ts';
 import { findNamedSnapshot, resolveRestorePoint } from './resolve-restore-point.ts';
 import { at, IMPORTED, snapshot, toMs } from './spec-support/outlines.ts';
@@ -217,6 +218,14 @@ describe('a snapshot of a member that was cut off', () => {
     }
     expect(await prod.resolve({ name: 'D' })).toEqual(['D itself']);
   });
+
+  it('does not hide a change log that had ended long before it', async () => {
+    await prod.follow(10, [10, 20, 30]);
+    for (const [name, second] of [['B', 40_000], ['C', 80_000]] as const) {
+      await prod.backUp(name, 11, second, { proof: 'unproven', etcd: { linkedRevision: 11 } });
+      expect((await resolveNow())[0]).toBe('A 13');
+    }
+  });
 });
 
 describe('a snapshot whose members disagreed', () => {
@@ -269,6 +278,33 @@ describe('a snapshot whose members disagreed', () => {
   it('is offered if it is the only one', async () => {
     prod = await StoredCluster.create();
     await prod.backUp('B', 12, 20, disagreement(true, false, false));
+    expect((await resolveNow())[2]).toBe('To use that data anyway, name snapshot B.');
+  });
+});
+
+describe('the data of an undone recovery', () => {
+  const undo = async (second: number): Promise<void> => {
+    prod.clock.now = at(second);
+    await appendJournalEntry(prod.cluster, ACCESS_ENTRY, { action: 'recover', detail: 'undo', undoneEtcdCluster: 'c2' });
+  };
+  const recovered = { etcd: { clusterId: 'c2', timeline: 2 } };
+
+  it('is passed over, with its change log, until the next backup', async () => {
+    await prod.follow(10, [10]);
+    await prod.backUp('B', 1010, 1000, recovered);
+    await prod.follow(1010, [1010], { etcdCluster: 'c2', timeline: 2, connectedAt: toMs(1001) });
+    expect(await resolveNow()).toEqual(['B 1011']);
+    await undo(2000);
+    expect(await resolveNow()).toEqual(['A 11', containing('B, is not used, because the recovery')]);
+    expect(await resolveNow('B')).toEqual(['B 1011']);
+    await prod.backUp('C', 2011, 2010, { etcd: { clusterId: 'c3', timeline: 3 } });
+    expect(await resolveNow()).toEqual(['C itself']);
+  });
+
+  it('is offered if the store has nothing else', async () => {
+    prod = await StoredCluster.create();
+    await prod.backUp('B', 1010, 1000, recovered);
+    await undo(2000);
     expect((await resolveNow())[2]).toBe('To use that data anyway, name snapshot B.');
   });
 });

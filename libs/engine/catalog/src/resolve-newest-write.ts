@@ -7,6 +7,7 @@ import {
   isContradicted,
   parseIdTime,
   readTimelinesAndAllSegments,
+  readUndoneEtcdClusters,
   type SnapshotSummary,
   type StoredHistory,
   type Timeline,
@@ -14,6 +15,7 @@ import {
 import { requireUnambiguousLatest } from '@etcd-kloset/restore';
 import { holdsLastWriteOf } from './abandoned-etcd.ts';
 import { findIntactTimelineEnd, type TimelineEnd } from './change-log-state.ts';
+import { findDoubtfulSnapshotIds } from './doubtful-snapshots.ts';
 import {
   findCurrentTimeline,
   findNewerImport,
@@ -54,18 +56,30 @@ export async function resolveNewestRestorePoint(
     );
     return toRestorePoint(end, end.unusable, []);
   }
+  const undoneIds = await findUndoneEtcdClusters(namedSnapshot);
   const listIntactSnapshots = async () => (await readSnapshotCatalog(cluster)).intactSnapshots;
-  let history = await readRecentHistory(
-    cluster,
-    isVerifiedOrImported(summary)
-      ? [summary]
-      : selectSinceHighestRevision(await listIntactSnapshots(), summary),
-    listIntactSnapshots,
-    signal,
-  );
+  const readWholeHistory = async (): Promise<StoredHistory> =>
+    withoutEtcdClusters(await readTimelinesAndAllSegments(cluster, await listIntactSnapshots(), signal), undoneIds);
+  let history =
+    undoneIds.size > 0
+      ? await readWholeHistory()
+      : await readRecentHistory(
+          cluster,
+          isVerifiedOrImported(summary)
+            ? [summary]
+            : selectSinceRevisionWasReached(await listIntactSnapshots(), summary),
+          listIntactSnapshots,
+          signal,
+        );
+  if (history.timelines.length === 0 && undoneIds.size > 0)
+    throw refuseLatest(
+      `the recovery that created the data of snapshot ${summary.id} was undone, and there is no other snapshot`,
+      { snapshot: summary.id },
+      'that data anyway',
+    );
   let timeline = findCurrentTimeline(history.timelines)!;
   const latestSnapshot = timeline.snapshots.at(-1)!;
-  if (summary.source === 'cluster') await requireUnambiguousLatest(namedSnapshot);
+  if (summary.source === 'cluster' && undoneIds.size === 0) await requireUnambiguousLatest(namedSnapshot);
   if (latestSnapshot.id !== summary.id || summary.source === 'file')
     await requireUnambiguousLatest({ cluster, summary: latestSnapshot });
   const importedSnapshot = findNewerImport(history.timelines, timeline);
@@ -88,17 +102,18 @@ export async function resolveNewestRestorePoint(
 
   let baseSnapshot = latestSnapshot;
   if (
-    isContradicted(latestSnapshot) ||
+    findDoubtfulSnapshotIds(timeline).has(latestSnapshot.id) ||
     (await findKnownDamagedIds(cluster, [{ ...timeline, snapshots: [latestSnapshot] }], signal)).has(
       latestSnapshot.id,
     )
   ) {
-    history = await readTimelinesAndAllSegments(cluster, await listIntactSnapshots(), signal);
+    history = await readWholeHistory();
     timeline = findCurrentTimeline(history.timelines)!;
     const damagedIds = await findKnownDamagedIds(cluster, [timeline], signal);
+    const doubtfulIds = findDoubtfulSnapshotIds(timeline);
+    const intactSnapshots = timeline.snapshots.filter(({ id }) => !damagedIds.has(id));
     baseSnapshot =
-      timeline.snapshots.findLast((each) => !damagedIds.has(each.id) && !isContradicted(each)) ??
-      latestSnapshot;
+      intactSnapshots.findLast(({ id }) => !doubtfulIds.has(id)) ?? intactSnapshots.at(-1) ?? latestSnapshot;
   }
   const end = await findIntactTimelineEnd(cluster, [history, timeline, baseSnapshot, true], signal);
   const lastSeenMs = getObservationTimeMs(findNewestSnapshotOrSegment(timeline));
@@ -114,28 +129,49 @@ export async function resolveNewestRestorePoint(
           signal,
         )));
   return toRestorePoint(end, omission, [
-    ...listTimelineWarnings(history, timeline, summary),
+    ...(undoneIds.size > 0
+      ? [`the latest snapshot, ${summary.id}, is not used, because the recovery that created its data was undone`]
+      : listTimelineWarnings(history, timeline, summary)),
     ...listNewestWriteWarnings(history, timeline, end),
   ]);
 }
 
 type ReachedWrite = Pick<TimelineEnd, 'base' | 'revision' | 'time'>;
 
+/** Returns no ids unless the latest snapshot is from an undone recovery. The next backup shows by itself that etcd has left it. */
+async function findUndoneEtcdClusters({ cluster, summary }: NamedSnapshot): Promise<ReadonlySet<string>> {
+  const { clusterId } = summary.etcd;
+  if (clusterId === undefined) return new Set();
+  const undoneIds = await readUndoneEtcdClusters(cluster, new Date(getObservationTimeMs(summary)));
+  return undoneIds.has(clusterId) ? undoneIds : new Set();
+}
+
+function withoutEtcdClusters(history: StoredHistory, ids: ReadonlySet<string>): StoredHistory {
+  return {
+    ...history,
+    timelines: history.timelines.filter(({ snapshots }) => !ids.has(snapshots[0]!.etcd.clusterId ?? '')),
+    segments: history.segments.filter(({ etcdCluster }) => !ids.has(etcdCluster)),
+  };
+}
+
 function isVerifiedOrImported({ proof, source }: SnapshotSummary): boolean {
   return proof === 'proven' || source === 'file';
 }
 
-/** An unverified snapshot may be from a member that was cut off, so an earlier snapshot of its timeline may have more writes. */
-function selectSinceHighestRevision(
+/**
+ * An unverified snapshot may be from a member that was cut off, so the store may have had later writes long before it. They follow
+ * the last snapshot that is below its revision.
+ */
+function selectSinceRevisionWasReached(
   snapshots: readonly SnapshotSummary[],
   latest: SnapshotSummary,
 ): readonly SnapshotSummary[] {
   const { clusterId, timeline } = latest.etcd;
   const index = snapshots.findIndex(
     ({ etcd, revision }) =>
-      etcd.clusterId === clusterId && etcd.timeline === timeline && revision > latest.revision,
+      etcd.clusterId === clusterId && etcd.timeline === timeline && revision >= latest.revision,
   );
-  return index === -1 ? [latest] : snapshots.slice(index);
+  return index === -1 ? [latest] : snapshots.slice(Math.max(0, index - 1));
 }
 
 function describeUnusableSnapshot(snapshot: SnapshotSummary): string {

@@ -30,7 +30,7 @@ import {
   findAmbiguousLatestWarning,
   requireUnambiguousLatest,
 } from '@etcd-kloset/restore';
-import { replaceContradictedBase } from './contradicted-snapshots.ts';
+import { replaceContradictedBase } from './doubtful-snapshots.ts';
 import { resolveNewestRestorePoint } from './resolve-newest-write.ts';
 import { resolveRestorePointAtRevision } from './resolve-revision.ts';
 import { resolveRestorePointAtTime } from './resolve-time.ts';

@@ -2,7 +2,7 @@
  * Decides everything about the data of a restore, before anything is written. Callers add only what concerns their destination, such as
  * hosts, folders and volumes.
  */
-import { refuseLatest } from '@etcd-kloset/catalog';
+import { requireUncontradictedReplay } from '@etcd-kloset/catalog';
 import { narrowToPrefix } from '@etcd-kloset/inspect';
 import { isObjectError, KlosetStoreError } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot, type Verification } from '@etcd-kloset/snapshot-io';
@@ -17,7 +17,6 @@ import {
   planAuthentication,
   verifyAndPrepareRowsAndLeases,
   readAlarmsAndAuthState,
-  requireNoHashMismatch,
   listRestorePointNotes,
   listRestoreWarnings,
   type StoredState,
@@ -35,7 +34,7 @@ import { listUserSourceWarnings, withEarlierUsers } from './state-before-point.t
 export interface RestoreChoices extends RevisionBumpChoices, LeaseChoices {
   /** Restores only the keys with this prefix. */
   readonly prefix?: Uint8Array | undefined;
-  /** Set if the result is downloaded. A download cannot carry a warning, so data that contradicts etcd's hashes is refused. */
+  /** Set if the result is downloaded through the API. */
   readonly isDownload?: boolean | undefined;
   /**
    * Set if the destination keeps its own users, or the plan's `authentication` is shown instead of the warning about
@@ -64,7 +63,7 @@ export interface RestorePlan extends Omit<SelectedPoint, 'openState'>, RevisionB
  * the selected point.
  *
  * @throws SnapshotOperationError `moment.compacted`, `moment.ahead`, `look.no-such-key`, `restore.opaque`, `restore.bad-bump`,
- * `restore.not-equal`; KlosetStoreError; StorageError; the signal's reason
+ * `moment.doubtful`; KlosetStoreError; StorageError; the signal's reason
  */
 export async function planRestore(
   { openState: openSnapshotAtPoint, ...point }: SelectedPoint,
@@ -89,9 +88,7 @@ export async function planRestore(
   } = await verifyAndPrepareRowsAndLeases(snapshotToRestore, signal);
   // `listRestoreWarnings` covers the verification of a snapshot that is restored without the change log.
   const isChangeLogReplayed = snapshotToRestore.verify !== undefined;
-  if (point.isLatest && isChangeLogReplayed && verification.status === 'mismatch')
-    throw refuseMismatch(point.base.summary.id, summary.revision, verification);
-  if (isDownload && isChangeLogReplayed) requireNoHashMismatch(verification, summary.revision);
+  if (point.isLatest) requireUncontradictedReplay(snapshotToRestore, verification);
   const leasePlan = await planLeases(snapshot, point.time, choices, signal);
   const guessedLeases = leasePlan.leaseAgeSeconds === undefined ? recreatedLeases : [];
   const alarmsAndAuthState = await readAlarmsAndAuthState(snapshotToRestore);
@@ -134,14 +131,6 @@ export async function planRestore(
       ...listEncryptionKeyNotes(summary),
     ],
   };
-}
-
-function refuseMismatch(snapshot: string, revision: number, { reason, verifiedUpTo }: Verification): Error {
-  return refuseLatest(
-    `revision ${revision} may have wrong data: ${reason ?? 'a hash differs'}`,
-    { snapshot, revision: verifiedUpTo ?? revision },
-    verifiedUpTo === undefined ? 'that data anyway' : 'the last verified state',
-  );
 }
 
 /** Reports a lost object as `snapshot.incomplete`, because an API client would retry the request after an unexpected error. */

@@ -107,7 +107,6 @@ export {
   listRestorePointNotes,
   listEncryptionKeyNotes,
   listAttachmentNotes,
-  requireNoHashMismatch,
   listRestoreWarnings,
   listAlarmAndAuthWarnings,
 } from './restore-notices.ts';

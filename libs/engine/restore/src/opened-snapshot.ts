@@ -83,7 +83,6 @@ export async function requireUnambiguousLatest({
         context: {
           snapshot: id,
           insteadOf: lastUnambiguousId,
-          reason: 'data-loss',
           ...offerPoint({ snapshot: lastWrite.snapshot, time: 'now' }),
         },
       },

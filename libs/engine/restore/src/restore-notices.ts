@@ -2,7 +2,6 @@ import { describeLoss } from '@etcd-kloset/kloset';
 import {
   type KeyRowVisitor,
   type OpenedSnapshot,
-  SnapshotOperationError,
   type Verification,
 } from '@etcd-kloset/snapshot-io';
 import { type GuessedLease } from './lease-rows.ts';
@@ -120,18 +119,6 @@ export function describeVerification(
   if (status === 'mismatch')
     return `the restored data may be wrong: ${reason ?? 'a hash differs'}; ${verificationText}. Restore a verified revision if you can`;
   return `revision ${revision} is unverified, because ${reason ?? 'no hash from etcd covers it'}; ${verificationText}`;
-}
-
-/**
- * Refuses to download data that contradicts etcd's hashes, because a download cannot carry a warning.
- *
- * @throws SnapshotOperationError `restore.not-equal`
- */
-export function requireNoHashMismatch(verification: Verification | undefined, revision: number): void {
-  if (verification?.status !== 'mismatch') return;
-  throw new SnapshotOperationError('restore.not-equal', describeVerification(verification, revision), {
-    advice: '`etcd-kloset restore` writes this restore point with a warning, if you need it anyway.',
-  });
 }
 
 /**

@@ -8,7 +8,6 @@ import {
 } from '@etcd-kloset/snapshot-io';
 import { deriveSnapshotAtRevision, openSnapshot } from './opened-snapshot.ts';
 import { type FileOptions, planRestoredFile, type RestoredFile } from './generate-restored-file.ts';
-import { requireNoHashMismatch } from './restore-notices.ts';
 
 /** A restored snapshot file as a stream, for a caller that sends or stores the bytes itself. */
 export interface SnapshotStream {
@@ -80,7 +79,6 @@ export async function streamOpenedSnapshot(
   try {
     signal?.throwIfAborted();
     const snapshot = await openRestorePoint();
-    requireNoHashMismatch(await snapshot.verify?.(), snapshot.summary.revision);
     const restoredFile = await unlessAborted(planRestoredFile(snapshot, threads, options), signal);
     return {
       cluster: snapshot.cluster,

@@ -1,4 +1,5 @@
 /* Finds the snapshots and segments from which a restore reaches each point of the recovery window. */
+import { findDoubtfulSnapshotIds } from '@etcd-kloset/catalog';
 import {
   computeMaxReplayCost,
   createReplayPlanner,
@@ -25,17 +26,21 @@ export function canBeBaseSnapshot({
   return summary === undefined || (summary.encoding === 'rows' && summary.etcd.clusterId !== undefined);
 }
 
+/** A restore of `latest` builds on no snapshot of a corrupt or cut-off member, so such a snapshot cannot replace an earlier base. */
+function listBaseCandidates({ snapshots, timelines = [] }: History): HistorySnapshot[] {
+  const doubtfulIds = new Set(timelines.flatMap((each) => [...findDoubtfulSnapshotIds(each)]));
+  return snapshots.filter(
+    (each) => each.state !== 'released' && canBeBaseSnapshot(each) && !doubtfulIds.has(each.id),
+  );
+}
+
 /**
  * Returns the snapshot on which a restore to the start of the window builds. A snapshot of another cluster, or one from after
  * a data loss, does not contain the writes of the earlier change log.
  */
-export function findWindowBase(
-  { snapshots, damagedIds }: History,
-  startMs: number,
-): HistorySnapshot | undefined {
-  const earlier = snapshots.filter(
-    (each) => each.state === 'listed' && +each.time <= startMs && canBeBaseSnapshot(each),
-  );
+export function findWindowBase(history: History, startMs: number): HistorySnapshot | undefined {
+  const { damagedIds } = history;
+  const earlier = listBaseCandidates(history).filter((each) => each.state === 'listed' && +each.time <= startMs);
   return (
     earlier.findLast(({ id, summary }) => summary?.lastUnambiguousId === undefined && !damagedIds.has(id)) ??
     earlier[0]
@@ -138,7 +143,7 @@ export function findWindowNeeds(
         base = undefined;
     }
   };
-  const candidates = history.snapshots.filter((each) => each.state !== 'released' && canBeBaseSnapshot(each));
+  const candidates = listBaseCandidates(history);
   const listed = candidates.filter(({ state }) => state === 'listed');
   for (const each of listed.length === candidates.length ? [listed] : [listed, candidates])
     for (const timeline of timelines ?? []) visitTimeline(timeline, each);

@@ -12,6 +12,7 @@ import { type RestoreRange } from '@etcd-kloset/catalog';
 import {
   DEFAULT_MAX_KEEP_FOR_MS,
   isBackdatedId,
+  isContradicted,
   isExtraBaseSnapshot,
   type NeededChangeLog,
   selectSnapshotsForHostFiles,
@@ -197,7 +198,7 @@ function isUsable({ isIncomplete, isUnreadable, hasRetiredKey }: HistorySnapshot
   return isIncomplete !== true && isUnreadable !== true && hasRetiredKey !== true;
 }
 
-/** Lists the snapshots that nobody can forget: the newest, which the next backup builds on, and the newest verified one. */
+/** Lists the snapshots that nobody can forget: the newest, which the next backup builds on, the base of `latest`, and the newest verified one. */
 export function* listAlwaysKept({
   snapshots,
   latestId,
@@ -215,6 +216,7 @@ export function* listAlwaysKept({
     'newest',
   ];
   yield [latestId, 'newest'];
+  yield [findBaseOfLatest(listed, latestId), 'newest'];
   const isProven = (each: HistorySnapshot): boolean => isUsable(each) && isVerified(each);
   yield [(listed.findLast(isProven) ?? snapshots.findLast(isProven))?.id, 'newest-proven'];
   // `status` judges the schedule by the newest verified snapshot that the follower did not take.
@@ -222,6 +224,18 @@ export function* listAlwaysKept({
     listed.findLast((each) => isProven(each) && !isExtraBaseSnapshot(each.summary ?? {}))?.id,
     'newest-proven',
   ];
+}
+
+/** If the newest snapshot is an imported file, or comes from a corrupt or cut-off member, `latest` restores an earlier one. */
+function findBaseOfLatest(listed: readonly HistorySnapshot[], latestId: string | undefined): string | undefined {
+  const backups = listed.filter(isUsable).flatMap(({ summary }) => (summary?.source === 'cluster' ? summary : []));
+  const newest = backups.find(({ id }) => id === latestId) ?? backups.at(-1);
+  if (newest === undefined || newest.proof === 'proven') return newest?.id;
+  const { clusterId, timeline } = newest.etcd;
+  return backups
+    .filter((each) => each.etcd.clusterId === clusterId && each.etcd.timeline === timeline && !isContradicted(each))
+    .sort((a, b) => a.revision - b.revision)
+    .at(-1)?.id;
 }
 
 /** Lists the snapshots that the rules and the lifetimes of requested backups keep at a time. */

@@ -24,3 +24,4 @@ export {
   type OpenIncident,
   readOpenIncidents,
 } from './open-incidents.ts';
+export { offerPointBeforeDeletion } from './deletion-before-point.ts';

@@ -1724,6 +1724,8 @@ export interface components {
        * @example 20261124t193145123z-9f86d081
        */
       snapshot?: string;
+      /** @description The id of the etcd cluster that `recover --undo` has discarded. */
+      undoneEtcdCluster?: string;
     };
     AccessRecordId: {
       id: string;
@@ -7200,6 +7202,13 @@ export interface components {
       }[];
       /** @description The request id, which also appears in the API log. */
       instance: string;
+      /** @description If `latest` is refused: the older or doubtful state that a request can name instead. */
+      restorePoint?: {
+        revision?: number;
+        snapshot: string;
+        /** @constant */
+        time?: 'now';
+      };
       status: number;
       title: string;
       /** @description `urn:etcd-kloset:problem:` and the code. */
@@ -7270,7 +7279,7 @@ export interface components {
         address?: string;
         name: string;
       }[];
-      /** @description The newest stored write, if these commands leave it out. Pass `time=now` to include it. */
+      /** @description The newest stored write, if these commands leave it out. Request `latest` to include it. */
       newerChanges?: {
         revision: number;
         /**
@@ -8207,7 +8216,7 @@ export interface components {
       prefix?: string;
       /** @description For the audit event. */
       purpose?: string;
-      /** @description Default: the snapshot’s last revision. */
+      /** @description Default: the snapshot’s last revision, or for `latest` the newest stored write. */
       revision?: number;
       /**
        * @description The store to use if several have the snapshot. Default: the first reachable one in the configuration.
@@ -14880,11 +14889,11 @@ export interface operations {
         cluster?: string;
         /** @description Only keys with this prefix, such as `/tenant-a/`, for a separate etcd. Users and roles are omitted. Default: all keys. */
         prefix?: string;
-        /** @description The revision to restore, from the snapshot or the change log after it. Users, roles and alarms have no history and come from the snapshot. A lease that has expired since is recreated for an hour. Default: the snapshot’s last revision. */
+        /** @description The revision to restore, from the snapshot or the change log after it. Users, roles and alarms have no history and come from the snapshot. A lease that has expired since is recreated for an hour. Default: the snapshot’s last revision, or for `latest` the newest stored write. */
         revision?: number;
         /** @description The store to use if several have the snapshot. Default: the first reachable one in the configuration. */
         store?: string;
-        /** @description The point in time to restore, instead of `revision`. `latest` then means the first snapshot that covers this time, or else the last one before it. */
+        /** @description The point in time to restore, instead of `revision`. */
         time?: string;
       };
       header?: never;
@@ -14909,6 +14918,8 @@ export interface operations {
           'X-Kloset-Restore-Command': string;
           /** @description The hash that `etcdutl snapshot status` must print for the file, in hex. */
           'X-Kloset-Status-Hash': string;
+          /** @description Whether etcd’s own hashes confirm the data. `latest` is refused if they contradict it, but a named snapshot is sent. */
+          'X-Kloset-Verification': 'verified' | 'unverified' | 'mismatch';
           [name: string]: unknown;
         };
         content: {
@@ -16625,7 +16636,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `snapshot.ambiguous`. */
+      /** @description Conflict with the current state: `snapshot.ambiguous`, `moment.compacted`, `moment.ahead`, `moment.no-times`, `moment.none`, `moment.ambiguous`, `moment.doubtful`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -16661,7 +16672,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Too many requests: `http.too-many`. */
+      /** @description Too many requests: `download.too-many`, `http.too-many`. */
       429: {
         headers: {
           /** @description Seconds. */

@@ -33,6 +33,7 @@ export {
 export {
   ACCESS_ENTRY,
   readUidsDeletedByReverts,
+  readUndoneEtcdClusters,
   recordAccess,
   recordKeyChange,
   withAccessRecord,

@@ -72,7 +72,7 @@ export const recoverySchema = z
       description: 'The revision had been written by this time. It is absent if that is unknown.',
     }),
     newerChanges: z.object({ revision, time }).optional().meta({
-      description: 'The newest stored write, if these commands leave it out. Pass `time=now` to include it.',
+      description: 'The newest stored write, if these commands leave it out. Request `latest` to include it.',
     }),
     warnings: z.array(z.string()).meta({
       description:

@@ -147,7 +147,7 @@ export const createTicket = defineRoute({
     schema: z
       .strictObject({
         ...snapshotScope,
-        revision: revision.optional().meta({ description: 'Default: the snapshot’s last revision.' }),
+        revision: revision.optional().meta({ description: 'Default: the snapshot’s last revision, or for `latest` the newest stored write.' }),
         prefix,
         usersFrom: usersFrom.meta({
           description:
@@ -163,6 +163,8 @@ export const createTicket = defineRoute({
   problems: [
     'snapshot.not-found',
     'snapshot.ambiguous',
+    ...RESTORE_POINT_ERRORS,
+    'download.too-many',
     'redis.unreachable',
     'redis.full',
     ...STORE_UNAVAILABLE,

@@ -299,11 +299,11 @@ export const downloadSnapshot = defineRoute({
     ...snapshotScope,
     revision: optionalIntegerSchema().meta({
       description:
-        'The revision to restore, from the snapshot or the change log after it. Users, roles and alarms have no history and come from the snapshot. A lease that has expired since is recreated for an hour. Default: the snapshot’s last revision.',
+        'The revision to restore, from the snapshot or the change log after it. Users, roles and alarms have no history and come from the snapshot. A lease that has expired since is recreated for an hour. Default: the snapshot’s last revision, or for `latest` the newest stored write.',
     }),
     time: optionalTimeSchema().meta({
       description:
-        'The point in time to restore, instead of `revision`. `latest` then means the first snapshot that covers this time, or else the last one before it.',
+        'The point in time to restore, instead of `revision`.',
     }),
     prefix: prefixFields.prefix.meta({
       description:
@@ -323,6 +323,11 @@ export const downloadSnapshot = defineRoute({
         'Content-Length': { description: 'Bytes of the file.', schema: z.string() },
         'Content-Disposition': contentDisposition,
         ...restorePointHeaders,
+        'X-Kloset-Verification': {
+          description:
+            'Whether etcd’s own hashes confirm the data. `latest` is refused if they contradict it, but a named snapshot is sent.',
+          schema: z.enum(['verified', 'unverified', 'mismatch']),
+        },
         'X-Kloset-Status-Hash': {
           description: 'The hash that `etcdutl snapshot status` must print for the file, in hex.',
           schema: z.string().regex(/^[0-9a-f]{1,8}$/),

@@ -11,7 +11,7 @@ type OptionValue = string | number | boolean | readonly string[] | undefined;
  *
  * @param options by their names in camel case, in the order in which they are printed. An undefined option is left out.
  * Write a value that the user must fill in with capitals, such as `STORE`.
- * @example suggestCommand('recover', ['latest'], { ssh: 'cp1,cp2', time: 'now', keyFile: 'identity.txt' })
+ * @example suggestCommand('recover', ['latest'], { ssh: 'cp1,cp2', keyFile: 'identity.txt' })
  */
 export function suggestCommand<Name extends CommandName>(
   name: Name,

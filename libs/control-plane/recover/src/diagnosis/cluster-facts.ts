@@ -22,7 +22,7 @@ export interface ClusterFacts {
     | {
         /** The revision of the snapshot. */
         readonly revision: number;
-        readonly newestWrite: { readonly revision: number; readonly time: Date } | undefined;
+        readonly newestWrite: { readonly revision: number; readonly time: Date | undefined } | undefined;
         /** Recovers to the newest stored write. */
         readonly command: string;
       }

@@ -265,6 +265,7 @@ function hasNewestData(state: MemberState, { backup }: ClusterFacts): boolean {
   if (newestWrite === undefined || revision >= newestWrite.revision) return true;
   return (
     isLogIntact.answer === 'yes' &&
+    newestWrite.time !== undefined &&
     Math.abs(newestWrite.time.getTime() - data.writtenAt.getTime()) < COMMIT_DELAY_MS
   );
 }

@@ -37,7 +37,6 @@ export function describeIntrusion(
       dropOtherMembers: true,
     }),
     asOf: 'TIME',
-    time: 'now',
     store,
     api,
     apiKeyFile,

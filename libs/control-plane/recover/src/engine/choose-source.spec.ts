@@ -63,7 +63,7 @@ describe('an etcd that serves below the revision of its snapshot', () => {
 
   it('is not overwritten by a script that names no snapshot', async () => {
     await expect(chooseRecoverySource(choice)).rejects.toMatchObject({
-      advice: 'Recover from the snapshot: recover 7f3a9c',
+      advice: 'Recover the newest stored write: recover 7f3a9c',
     });
   });
 });

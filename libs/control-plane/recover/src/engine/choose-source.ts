@@ -8,12 +8,8 @@ import { type Diagnosis, recommendAgainstRecovery } from '../diagnosis/diagnosis
 import { findHighestMemberRevision, hasLostData } from '../diagnosis/member-revisions.ts';
 import { RecoverError } from '../errors.ts';
 import { type MemberState } from '../host/inspect-host.ts';
-import { type NewestWriteOffer } from './restore-point.ts';
 
 export type RecoverySource = 'snapshot' | 'member';
-
-/** A source, or the newest stored write instead of the snapshot that was opened. */
-export type ChosenSource = RecoverySource | 'newest write';
 
 export interface SourceChoice {
   /** The source that the command line chose, with a restore point or with `--from-member`. */
@@ -29,8 +25,6 @@ export interface SourceChoice {
   readonly silentMembers: readonly string[];
   /** For each source, the command that selects it. */
   readonly commands: Readonly<Record<RecoverySource, string>>;
-  /** Set if the command names no restore point, and the change log has newer writes than `point`. */
-  readonly newestWrite?: NewestWriteOffer | undefined;
   /** Undefined if the recovery is not interactive. */
   readonly ask: ((question: string) => Promise<string>) | undefined;
   readonly explain: (text: string) => void;
@@ -44,14 +38,13 @@ export interface SourceChoice {
  *
  * @throws RecoverError `recover.not-agreed`, `recover.no-member`
  */
-export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<ChosenSource> {
+export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<RecoverySource> {
   const {
     requestedSource,
     state: memberState,
     point,
     summary,
     commands: commandBySource,
-    newestWrite,
     ask,
     explain,
     isJson = false,
@@ -81,16 +74,12 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
   }
   const isDataLost = hasLostData(memberState, summary);
   if (isDataLost) explain(describeDataLoss(sourceInputs, summary!));
-  if (requestedSource === 'member') return 'member';
-  if (requestedSource === 'snapshot') return chooseRestorePoint(point!.snapshot.summary, sourceInputs);
+  if (requestedSource !== undefined) return requestedSource;
   if (isDataLost) {
     // A wrong `--cluster` looks the same as lost data, so a run with `--yes` must still name the snapshot.
-    if (ask !== undefined) return chooseRestorePoint(summary!, sourceInputs);
+    if (ask !== undefined) return 'snapshot';
     throw new RecoverError('recover.not-agreed', 'this etcd has lost data, and no snapshot was named', {
-      advice:
-        newestWrite === undefined
-          ? `Recover from the snapshot: ${commandBySource.snapshot}`
-          : `Recover the newest stored write: ${newestWrite.command}\nOr only the snapshot: ${commandBySource.snapshot}`,
+      advice: `Recover the newest stored write: ${commandBySource.snapshot}`,
     });
   }
   if (memberState.cluster?.quorum === true) {
@@ -98,11 +87,11 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
       'recover.not-agreed',
       'this cluster is serving, so it needs no recovery unless you want to roll it back',
       {
-        advice: `To roll it back to ${formatRestorePoint(point!)}, run: ${commandBySource.snapshot}`,
+        advice: `To roll it back to ${formatRestorePoint(point!)}, run: ${commandBySource.snapshot}\nFor an earlier state, give --time instead.`,
       },
     );
   }
-  if (!isMemberDataReadable) return chooseRestorePoint(point!.snapshot.summary, sourceInputs);
+  if (!isMemberDataReadable) return 'snapshot';
   const offers = listOffers(sourceInputs);
   explain(formatOffersWithAdvice(sourceInputs, offers));
   if (ask !== undefined) return askForOffer(ask, offers);
@@ -117,43 +106,17 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
   );
 }
 
-/** If no member's data is an option, asks whether to restore the newest stored write or only the snapshot. */
-export async function chooseRestorePoint(
-  { id, revision, time }: SnapshotSummary,
-  { newestWrite, ask, explain }: Pick<SourceChoice, 'newestWrite' | 'ask' | 'explain'>,
-): Promise<ChosenSource> {
-  if (newestWrite === undefined || ask === undefined) return 'snapshot';
-  const offers: Offer[] = [
-    describeNewestWrite(newestWrite),
-    {
-      source: 'snapshot',
-      description: `From snapshot ${id}: revision ${formatCount(revision)} of ${formatTime(time)}.`,
-    },
-  ];
-  explain(
-    [
-      '',
-      ...formatOffers(offers, false),
-      'To undo a mistake, cancel and give a time before it with --time.',
-      '',
-    ].join('\n'),
-  );
-  return askForOffer(ask, offers);
-}
-
 interface Offer {
-  readonly source: ChosenSource;
+  readonly source: RecoverySource;
   readonly description: string;
-  readonly command?: string;
+  readonly command: string;
 }
 
 async function askForOffer(
   ask: NonNullable<SourceChoice['ask']>,
   offers: readonly Offer[],
-): Promise<ChosenSource> {
-  const numbers = offers.map((_, at) => String(at + 1));
-  const question = `Recover from (${numbers.slice(0, -1).join(', ')} or ${numbers.length}) [1]: `;
-  return offers[Number((await askForChoice(ask, question, numbers)) ?? 1) - 1]!.source;
+): Promise<RecoverySource> {
+  return offers[Number((await askForChoice(ask, 'Recover from (1 or 2) [1]: ', ['1', '2'])) ?? 1) - 1]!.source;
 }
 
 function describeDataLoss(
@@ -168,36 +131,25 @@ function describeDataLoss(
 }
 
 /** Lists the source that loses least first. */
-function listOffers({ diagnosis, state, point, commands, newestWrite }: SourceChoice): Offer[] {
+function listOffers({ diagnosis, state, point, commands }: SourceChoice): Offer[] {
   const isBackupNewer = diagnosis.some(({ remedy }) => remedy === 'snapshot');
   const member: Offer = {
     source: 'member',
     description: `From this member: ${describeRecoveryFromMember(state, isBackupNewer)}`,
     command: commands.member,
   };
-  const restorePoints: Offer[] = [
-    ...(newestWrite === undefined ? [] : [describeNewestWrite(newestWrite)]),
-    {
-      source: 'snapshot',
-      description: `From snapshot ${point!.snapshot.summary.id}: ${describeRestorePointAndLoss(state, point!)}`,
-      command: commands.snapshot,
-    },
-  ];
-  return isBackupNewer ? [...restorePoints, member] : [member, ...restorePoints];
-}
-
-function describeNewestWrite({ revision, time, command }: NewestWriteOffer): Offer {
-  return {
-    source: 'newest write',
-    description: `From the newest stored write: revision ${formatCount(revision)} of ${formatTime(time.toISOString())}.`,
-    command,
+  const backup: Offer = {
+    source: 'snapshot',
+    description: `From the newest stored write: ${describeRestorePointAndLoss(state, point!)}`,
+    command: commands.snapshot,
   };
+  return isBackupNewer ? [backup, member] : [member, backup];
 }
 
 function formatOffers(offers: readonly Offer[], showsCommands: boolean): string[] {
   return offers.flatMap(({ description, command }, at) => [
     `${at + 1}. ${description}${at === 0 ? ' (recommended)' : ''}`,
-    ...(showsCommands ? [`    ${command!}`] : []),
+    ...(showsCommands ? [`    ${command}`] : []),
   ]);
 }
 

@@ -1,5 +1,7 @@
 /* Collects the facts for a diagnosis, and refuses a recovery that the diagnosis advises against. */
-import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
+import { resolveRestorePoint } from '@etcd-kloset/catalog';
+import { findOfferedPoint, isKlosetError, type NamedPoint, suggestCommand } from '@etcd-kloset/errors';
+import { readSummary } from '@etcd-kloset/kloset';
 import { type KnownMember } from '@etcd-kloset/restore';
 import { type ClusterFacts } from '../diagnosis/cluster-facts.ts';
 import { diagnoseCluster } from '../diagnosis/diagnose-cluster.ts';
@@ -8,44 +10,65 @@ import { formatMemberName, isSameMember } from '../host/members.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type RecoverySource } from './choose-source.ts';
 import { suggestRecoverForSameHosts, suggestRecoveryFromMember } from './commands.ts';
+import { hasDistributionRestoreCommand } from './hand-over.ts';
 import { type Host } from './hosts.ts';
 import { chooseHostWithNewestData, type MemberHost } from './inspect-members.ts';
 import { isPlanOnly, PlanOnly } from './phases.ts';
-import { findNewestWriteOffer, type NewestWriteOffer, openLastGoodSnapshot } from './restore-point.ts';
 import { type Session } from './session.ts';
 
-export type LastBackup = NonNullable<ClusterFacts['backup']> & {
-  readonly newestWrite: NewestWriteOffer | undefined;
-};
+export interface LastBackup extends Omit<NonNullable<ClusterFacts['backup']>, 'command'> {
+  /** The same state by its snapshot's id. */
+  readonly point: NamedPoint;
+  /** False if `latest` is refused. */
+  readonly isLatest: boolean;
+}
 
 /**
- * Finds the last good backup, whichever restore point the operator has named. Call it before the members are inspected,
+ * Finds the newest good state in the store, whichever restore point the operator has named. Call it before the members are inspected,
  * so that a working cluster is never behind it.
  */
 export async function findLastBackup(
-  session: Session,
+  { requireStore, report, signal }: Session,
   cluster: string | undefined,
 ): Promise<LastBackup | undefined> {
-  if (cluster === undefined) return undefined;
-  const { options, report, repeatedOptions } = session;
-  // The plan has the warnings about the snapshot that is restored.
-  const snapshot = await openLastGoodSnapshot({
-    ...session,
-    options: { ...options, cluster },
-    report: { ...report, warn: () => undefined },
-  });
-  if (snapshot === undefined) return undefined;
-  const newestWrite = await findNewestWriteOffer(session, snapshot).catch((error: unknown) => {
+  const resolve = async ({ snapshot: reference, ...request }: NamedPoint): Promise<LastBackup> => {
+    try {
+      const point = await resolveRestorePoint(requireStore(), { ...request, reference, cluster }, signal);
+      const { snapshot, revision, at } = point;
+      const summary = await readSummary(point.cluster, snapshot);
+      return {
+        revision: summary.revision,
+        newestWrite: revision === undefined ? undefined : { revision, time: at?.written },
+        // A follower can store the last writes a minute after etcd has failed, so the end of the timeline is named.
+        point: revision === undefined || at === undefined ? { snapshot, revision } : { snapshot, time: 'now' },
+        isLatest: reference === 'latest',
+      };
+    } catch (error) {
+      // If two clusters may share the name, the members are compared with the earlier one, so that a loss shows.
+      const { insteadOf } = isKlosetError(error) ? error.context : {};
+      if (typeof insteadOf === 'string') return resolve({ snapshot: insteadOf, time: 'now' });
+      const offeredPoint = findOfferedPoint(error);
+      if (offeredPoint === undefined) throw error;
+      return resolve(offeredPoint);
+    }
+  };
+  return resolve({ snapshot: 'latest' }).catch((error: unknown) => {
     if (!isKlosetError(error)) throw error;
-    report.warn(`the members cannot be compared with the change log: ${error.message}`);
+    if (!['snapshot.none', 'store.no-such-cluster'].includes(error.code))
+      report.warn(`the members cannot be compared with the newest backup: ${error.message}`);
     return undefined;
   });
-  const { id, revision } = snapshot.summary;
-  return {
-    revision,
-    newestWrite,
-    command: newestWrite?.command ?? suggestCommand('recover', [id], repeatedOptions),
-  };
+}
+
+/** An etcd that serves without its data may be backed up at any moment, and `latest` would then be refused. */
+export function suggestRecoveryOfLastBackup(
+  { repeatedOptions }: Session,
+  { point: { snapshot, ...point }, isLatest }: LastBackup,
+  isEtcdServing: boolean,
+): string {
+  return isLatest && !isEtcdServing
+    ? suggestCommand('recover', ['latest'], repeatedOptions)
+    : suggestCommand('recover', [snapshot], { ...point, ...repeatedOptions });
 }
 
 /**
@@ -71,7 +94,7 @@ export async function reportDiagnosis(
     readonly blankHosts: readonly Pick<KnownMember, 'name' | 'peerUrls'>[];
     /** The last known members of the cluster. */
     readonly members: readonly KnownMember[];
-    readonly backup: ClusterFacts['backup'];
+    readonly backup: LastBackup | undefined;
     readonly cluster: string | undefined;
   },
 ): Promise<Diagnosis> {
@@ -101,7 +124,7 @@ export async function reportDiagnosis(
     })),
     blankVoters: otherVoters.flatMap(({ name, isBlank }) => (isBlank ? name : [])),
     otherVoters: otherVoters.filter(({ isBlank }) => !isBlank),
-    backup,
+    backup: backup && { ...backup, command: suggestRecoveryOfLastBackup(session, backup, serving !== undefined) },
     intrusion,
     isAsOf: session.storeOptions.asOf !== undefined,
     fromMemberCommand: suggestRecoveryFromMember(session, cluster),
@@ -116,8 +139,13 @@ export async function reportDiagnosis(
   return diagnosis;
 }
 
-/** Diagnoses the cluster from the hosts alone, because many faults need no backup. */
-export async function reportDiagnosisWithoutStore(session: Session, hosts: readonly Host[]): Promise<void> {
+/** Diagnoses the cluster although no recovery can be planned, because many faults need no backup. */
+export async function reportDiagnosisOnly(
+  session: Session,
+  allHosts: readonly Host[],
+  backup: LastBackup | undefined,
+): Promise<void> {
+  const hosts = allHosts.filter((host) => !hasDistributionRestoreCommand(host));
   const inspected = (
     await runOnAll(session, hosts, async ({ member, ...host }) =>
       member === undefined
@@ -133,7 +161,7 @@ export async function reportDiagnosisWithoutStore(session: Session, hosts: reado
       role === 'blank' ? { name: hostname, peerUrls: [] } : [],
     ),
     members: typeof newest.state.data === 'string' ? [] : newest.state.data.members,
-    backup: undefined,
+    backup,
     cluster: session.options.cluster,
   });
 }

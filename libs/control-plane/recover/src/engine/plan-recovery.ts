@@ -8,7 +8,7 @@ import { type Diagnosis, type Finding } from '../diagnosis/diagnosis.ts';
 import { findHighestMemberRevision, hasLostData, isEmpty } from '../diagnosis/member-revisions.ts';
 import { findHighestRevisionInJournal, createSharedJournalFields } from '../host/journal.ts';
 import { createRecoveryPlan, type PlanChoices, type RecoveryPlan, serializePlan } from '../recovery-plan.ts';
-import { AttachedFiles } from './attached-files.ts';
+import { type AttachedFiles } from './attached-files.ts';
 import {
   chooseNewMembers,
   findOldMembers,
@@ -18,7 +18,6 @@ import {
   mergeOldMembers,
 } from './choose-members.ts';
 import {
-  type ChosenSource,
   chooseRecoverySource,
   describeRecoveryFromMember,
   describeRestorePointAndLoss,
@@ -31,7 +30,7 @@ import {
   suggestRecoverForSameHosts,
   suggestRecoverCommandForPoint,
 } from './commands.ts';
-import { findLastBackup, reportDiagnosis, requireConsentToNeedlessRecovery } from './diagnose-hosts.ts';
+import { findLastBackup, type LastBackup, reportDiagnosis, requireConsentToNeedlessRecovery, suggestRecoveryOfLastBackup } from './diagnose-hosts.ts';
 import { isKubernetesHost, type Hosts } from './hosts.ts';
 import { chooseHostWithNewestData, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
 import { readKubernetesData } from './kubernetes-data.ts';
@@ -42,9 +41,7 @@ import { type Recovery } from './recovery-phases.ts';
 import {
   getFixedChoices,
   isRestorePointNamed,
-  type NewestWriteOffer,
   type OpenedPoint,
-  openNewestWrite,
   planRestoreForRecovery,
 } from './restore-point.ts';
 import { type Session } from './session.ts';
@@ -70,14 +67,14 @@ export async function planRecovery(
   request: RequestedSource,
 ): Promise<Recovery> {
   const { report, isLocal } = session;
-  const { snapshot, givenPlan } = request;
+  const { snapshot, givenPlan, attachedFiles } = request;
   const { unreachable } = connectedHosts;
   const backup =
-    givenPlan === undefined ? await findLastBackup(session, snapshot?.summary.cluster) : undefined;
-  const hosts = await inspectMembers(session, connectedHosts.hosts, snapshot, request.attachedFiles);
+    givenPlan === undefined && snapshot !== undefined ? await findLastBackup(session, snapshot.summary.cluster) : undefined;
+  const hosts = await inspectMembers(session, connectedHosts.hosts, snapshot, attachedFiles);
   const isOtherCluster =
     snapshot !== undefined &&
-    (await isBackupOfAnotherCluster(session, hosts, snapshot, request.attachedFiles));
+    (await isBackupOfAnotherCluster(session, hosts, snapshot, attachedFiles));
   // Another cluster's snapshot says nothing about the members or the lost data of the cluster that is being recovered.
   const sameClusterSnapshot = isOtherCluster ? undefined : snapshot;
   const hostWithNewestData = chooseHostWithNewestData(hosts, sameClusterSnapshot?.summary);
@@ -108,27 +105,17 @@ export async function planRecovery(
   const restoreChoices = collectRestoreChoices(session, hosts, givenPlan);
   const candidateRestorePlan =
     request.point && (await planRestoreForRecovery(session, request.point, restoreChoices));
-  const chosenSource = await chooseSource(
+  const recoverySourceKind = await chooseSource(
     session,
     hostWithNewestData,
     candidateRestorePlan,
     sameClusterSnapshot,
     oldMembers,
     diagnosis,
-    isRestorePointNamed(session) ? undefined : backup?.newestWrite,
+    backup,
   );
-  const recoverySourceKind = chosenSource === 'member' ? 'member' : 'snapshot';
   const diagnosisWarnings = requireConsentToNeedlessRecovery(session, diagnosis ?? [], recoverySourceKind);
-  const newestPoint =
-    chosenSource === 'newest write' ? await openNewestWrite(session, request.point!) : undefined;
-  const attachedFiles = newestPoint
-    ? new AttachedFiles(session, newestPoint.snapshot)
-    : request.attachedFiles;
-  const restorePlan = newestPoint
-    ? await planRestoreForRecovery(session, newestPoint, restoreChoices)
-    : chosenSource === 'snapshot'
-      ? candidateRestorePlan
-      : undefined;
+  const restorePlan = recoverySourceKind === 'snapshot' ? candidateRestorePlan : undefined;
   const v2Warnings = givenPlan === undefined ? await requireConsentToDropV2Keys(session, hosts) : [];
   const isKubernetes =
     hosts.some(isKubernetesHost) || (snapshot !== undefined && isKubernetesSnapshot(snapshot.summary));
@@ -191,11 +178,6 @@ export async function planRecovery(
     nextSteps: [...(versionFindings?.next ?? []), ...clusterApi.map(describeResume)],
   });
   if (!isLocal) await requireAllHostsOrConsent(session, participants, oldMembers, members, unreachable);
-  // The member's keys were compared only with the snapshot that was opened first.
-  const comparedState = {
-    ...hostWithNewestData.state,
-    ...(newestPoint && { differences: undefined }),
-  };
 
   return {
     participants,
@@ -218,7 +200,7 @@ export async function planRecovery(
     lines: [
       restorePlan === undefined
         ? `The data of ${hostWithNewestData.member.name}: ${describeRecoveryFromMember(hostWithNewestData.state, isDataLost)}`
-        : `Restore point: ${describeRestorePointAndLoss(comparedState, restorePlan)}`,
+        : `Restore point: ${describeRestorePointAndLoss(hostWithNewestData.state, restorePlan)}`,
       ...(memberLeases?.lines ?? []),
       ...(versionFindings?.lines ?? []),
       ...clusterApi.flatMap(describePause),
@@ -284,8 +266,8 @@ function chooseSource(
   snapshot: OpenedSnapshot | undefined,
   { latestMembership }: OldMembers,
   diagnosis: Diagnosis | undefined,
-  newestWrite: NewestWriteOffer | undefined,
-): Promise<ChosenSource> {
+  backup: LastBackup | undefined,
+): Promise<RecoverySource> {
   const { options, report, ask, isLocal } = session;
   if (diagnosis === undefined) return Promise.resolve('snapshot');
   const respondingMemberNames =
@@ -307,15 +289,8 @@ function chooseSource(
     silentMembers: isLocal && options.dropOtherMembers !== true ? unresponsiveVoterNames.sort() : [],
     commands: {
       member: suggestRecoveryFromMember(session, point?.snapshot.summary.cluster),
-      snapshot:
-        point === undefined
-          ? ''
-          : suggestRecoverCommandForPoint(session, {
-              snapshot: point.snapshot.summary.id,
-              revision: point.revision,
-            }),
+      snapshot: backup === undefined ? '' : suggestRecoveryOfLastBackup(session, backup, state.cluster?.quorum === true),
     },
-    newestWrite,
     ask: options.yes === true ? undefined : ask,
     explain: report.explain,
     isJson: options.json,

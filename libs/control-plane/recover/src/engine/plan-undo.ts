@@ -259,6 +259,6 @@ export async function describeUndoLeases(
   );
 }
 
-function mayHaveServedRecoveredData({ done: completedSteps }: Journal): boolean {
+export function mayHaveServedRecoveredData({ done: completedSteps }: Journal): boolean {
   return completedSteps.includes('place');
 }

@@ -25,11 +25,10 @@ import { rehearseRecovery } from './rehearsal/rehearse.ts';
 import { registerRecoveryFailureAdvice, registerUndoFailureAdvice } from './advise-on-failure.ts';
 import { AttachedFiles } from './attached-files.ts';
 import { runPostRecoveryChecks } from './check-hosts.ts';
-import { reportDiagnosisWithoutStore } from './diagnose-hosts.ts';
+import { findLastBackup, reportDiagnosisOnly } from './diagnose-hosts.ts';
 import { prepareDistributionRestore, hasDistributionRestoreCommand } from './hand-over.ts';
 import { type Host, type Hosts, withInspectedHosts } from './hosts.ts';
 import { setUpReplacementHost } from './inspect-members.ts';
-import { offerNewestWrite } from './offer-newest-write.ts';
 import { reportOpenProblems } from './open-problems.ts';
 import { PlanOnly } from './phases.ts';
 import { planRecovery, type RequestedSource } from './plan-recovery.ts';
@@ -113,17 +112,19 @@ async function openStoreAndBeginRecovery(session: Session, connected: Hosts): Pr
   } catch (error) {
     if (store.isOpen || !isKlosetError(error) || !error.code.startsWith('storage.')) throw error;
     session.report.warn('the store cannot be read, so it is unknown whether the members have lost data');
-    await reportDiagnosisWithoutStore(
-      session,
-      connected.hosts.filter((host) => !hasDistributionRestoreCommand(host)),
-    );
+    await reportDiagnosisOnly(session, connected.hosts, undefined);
     throw error;
   }
 }
 
 async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1> {
   const firstHost = connected.hosts[0]!;
-  const source = await openRecoverySource(session, connected.hosts);
+  const source = await openRecoverySource(session, connected.hosts).catch(async (error: unknown) => {
+    // A member may have the writes that the store has lost, so the operator needs the diagnosis too.
+    if (isKlosetError(error) && error.code === 'moment.doubtful')
+      await reportDiagnosisOnly(session, connected.hosts, await findLastBackup(session, session.options.cluster));
+    throw error;
+  });
   const needsReplacementHostSetup = session.isLocal && firstHost.member === undefined;
   const hosts = needsReplacementHostSetup
     ? [await setUpReplacementHost(session, firstHost, source.snapshot, source.attachedFiles)]
@@ -149,15 +150,9 @@ async function openRecoverySource(session: Session, hosts: readonly Host[] = [])
     };
   }
   const givenPlan = await readRecoveryPlanOption(session, hosts[0]?.journal);
-  const requestedPoint = await (givenPlan === undefined
+  const point = await (givenPlan === undefined
     ? openRestorePoint(session, options)
     : openRestorePointOfPlan(session, givenPlan));
-  // Other hosts are diagnosed first, and `planRecovery` then asks.
-  const isHandedOver = hosts.length === 0 || hosts.some(hasDistributionRestoreCommand);
-  const point =
-    isHandedOver && intrusion === undefined
-      ? await offerNewestWrite(session, requestedPoint)
-      : requestedPoint;
   return {
     point,
     snapshot: point.snapshot,

@@ -1,6 +1,7 @@
 /* Asks `libs/engine/restore-plan` for the restore point of a recovery. Every kind of recovery shows the resulting plan. */
-import { findNamedSnapshot, findNewestWriteAfterSnapshot, resolveRestorePoint } from '@etcd-kloset/catalog';
+import { findNamedSnapshot } from '@etcd-kloset/catalog';
 import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
+import { offerPointBeforeDeletion } from '@etcd-kloset/health';
 import { findHighestRevision, readSummary, KlosetStoreError } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import {
@@ -46,39 +47,6 @@ export async function openRestorePoint(session: Session, request: PointRequest):
   }
 }
 
-/** The newest write that can be restored. */
-export interface NewestWriteOffer {
-  readonly revision: number;
-  readonly time: Date;
-  readonly command: string;
-}
-
-/** Resolves `--time now`. @returns undefined if the change log has no restorable write after the snapshot */
-export async function findNewestWriteOffer(
-  { requireStore, repeatedOptions, signal }: Session,
-  snapshot: OpenedSnapshot,
-): Promise<NewestWriteOffer | undefined> {
-  const newestWrite = await findNewestWriteAfterSnapshot(snapshot, signal);
-  if (newestWrite === undefined) return undefined;
-  const { id, cluster } = snapshot.summary;
-  const { snapshot: reference, at } = await resolveRestorePoint(
-    requireStore(),
-    { reference: id, cluster, time: 'now' },
-    signal,
-  );
-  if (at === undefined || (reference === id && at.revision <= snapshot.summary.revision)) return undefined;
-  const { revision, written: time } = at;
-  // A follower can store the last writes a minute after etcd has failed, so the command names the end of the snapshot's
-  // timeline instead of a revision. A recovery starts a new timeline, and so does not move that end.
-  return { revision, time, command: suggestCommand('recover', [id], { time: 'now', ...repeatedOptions }) };
-}
-
-/** Opens the newest stored write after a snapshot. It includes writes that arrived while the operator was being asked. */
-export function openNewestWrite(session: Session, { snapshot }: OpenedPoint): Promise<OpenedPoint> {
-  const { id, cluster } = snapshot.summary;
-  return selectAndOpenRestorePoint(session, { reference: id, cluster, time: 'now' });
-}
-
 /** Whether the command line has chosen a restore point. */
 export function isRestorePointNamed({ options }: Session): boolean {
   return (options.reference ?? options.time ?? options.revision ?? options.recoveryPlan) !== undefined;
@@ -95,10 +63,13 @@ export function openRestorePointOfPlan(session: Session, plan: RecoveryPlan): Pr
 }
 
 async function selectAndOpenRestorePoint(
-  { requireStore, signal }: Session,
+  { requireStore, repeatedOptions, signal }: Session,
   request: RestoreRequest,
 ): Promise<OpenedPoint> {
-  const point = await selectRestorePoint(requireStore(), request, signal);
+  const point = await offerPointBeforeDeletion(
+    await selectRestorePoint(requireStore(), request, signal),
+    (revision) => `run: ${suggestCommand('recover', ['latest'], { revision, ...repeatedOptions })}`,
+  );
   return { ...point, snapshot: await point.openState() };
 }
 

@@ -31,7 +31,8 @@ import {
   formatManagedPrograms,
 } from './participants.ts';
 import { confirmPlan, formatPhases, type Phase, runPhases, formatNumberedList } from './phases.ts';
-import { planUndo, listUndoWarnings, type Undo, describeUndoLeases } from './plan-undo.ts';
+import { planUndo, listUndoWarnings, mayHaveServedRecoveredData, type Undo, describeUndoLeases } from './plan-undo.ts';
+import { recordUndo } from './record-recovery.ts';
 import { restoreDatabaseFileOnHosts } from './restore-on-hosts.ts';
 import { type Session } from './session.ts';
 import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
@@ -89,6 +90,10 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
   registerUndoFailureAdvice(session, participants);
   await runPhases(session, phases);
   const startedUnits = await units.finish();
+  // Recovered data that was never served has no backups.
+  const recordWarnings = participants.some(({ journal }) => mayHaveServedRecoveredData(journal))
+    ? await recordUndo(session, lastJournal, `undo on ${formatNameList(participantHostNames)}`)
+    : [];
 
   // Without a revision bump, the hosts return to their old state, which is probably broken, so the checks run only on request.
   const isBumped = plannedUndo.undoPlan !== undefined;
@@ -108,7 +113,7 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
     : [];
   checks.push(...startedUnits.checks);
   await updateJournals(session, participants, () => ({ state: 'undone' }));
-  const warnings = [...listUndoWarnings(participants, plannedUndo), ...leases.warnings];
+  const warnings = [...listUndoWarnings(participants, plannedUndo), ...leases.warnings, ...recordWarnings];
   const restoredDataFolder = await findRestoredDataFolder(participants[0]!);
   const { name: member, dataDir } = participants[0]!.journal.host;
   const localHostJsonFields = { member, dataDir, restoredData: restoredDataFolder ?? null };

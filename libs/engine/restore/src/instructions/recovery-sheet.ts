@@ -174,11 +174,11 @@ function formatRestoreSteps(options: CommandOptions['restore']): string[] {
   return [
     '2. Stop etcd and its clients. Restore the newest stored write into a new data directory:',
     ...indent([
-      suggestCommand('restore', ['latest'], { time: 'now', dataDir: RESTORED_DATA_DIR, ...options }),
+      suggestCommand('restore', ['latest'], { dataDir: RESTORED_DATA_DIR, ...options }),
     ]),
     ...formatHints([
       "The command needs etcdutl of your etcd's version on PATH. etcd's release archive and its image have it.",
-      'To return to an earlier state, give that time to --time.',
+      'To return to an earlier state, add --time TIME.',
       ...(options.initialCluster === undefined ? [] : ['It prints the commands for the other members.']),
     ]),
     `3. Move etcd's old data directory aside, and keep it. Put ${RESTORED_DATA_DIR} in its place, with the same owner. Start etcd, and then its clients.`,
@@ -190,13 +190,9 @@ function listRecoveryHints({
   apiServers = [],
   isEtcdUnderSystemd = false,
   hostOptions,
-  setupOptions,
 }: SheetFacts): string[] {
   const { title, detection, ownRestore } = getDistribution(distribution ?? 'kubeadm');
-  const hints = [
-    `${setupOptions === undefined ? 'With continuous backup, add' : 'Add'} --time now to include the writes after the newest snapshot.`,
-    'To return to an earlier state, add --time TIME.',
-  ];
+  const hints = ['To return to an earlier state, add --time TIME.'];
   if (detection === undefined) return hints;
   if (hostOptions?.sshProgram === undefined)
     hints.push(

@@ -10,6 +10,7 @@ import {
   listJournal,
   readJournalEntries,
 } from '../journal/journal.ts';
+import { tolerateDeniedJournal } from '../journal/prune-fence.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { selectClusters } from '../snapshots/snapshots.ts';
 import { type Store } from '../store/store.ts';
@@ -72,6 +73,16 @@ export async function readUidsDeletedByReverts(cluster: Cluster, since: Date): P
   return new Set(
     entries.flatMap(({ signer, body: { deletedUids = [] } }) => (signer === 'owner' ? deletedUids : [])),
   );
+}
+
+/** Returns the ids of the recovered etcd clusters whose recovery was undone since a time. @throws StorageError */
+export async function readUndoneEtcdClusters(cluster: Cluster, since: Date): Promise<Set<string>> {
+  const journal = await tolerateDeniedJournal(
+    cluster,
+    listJournal(cluster, { since: new Date(+since - JOURNAL_TOLERANCE_MS) }),
+  );
+  const { entries } = await readJournalEntries(cluster, ACCESS_ENTRY, journal);
+  return new Set(entries.flatMap(({ body }) => body.undoneEtcdCluster ?? []));
 }
 
 /** Records a change of keys for the named cluster, or else for all clusters. A failure is only a warning. */

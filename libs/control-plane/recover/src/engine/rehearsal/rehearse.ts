@@ -4,7 +4,6 @@ import { isDrillFailure } from '@etcd-kloset/drill';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { formatRestorePoint, openNamedSnapshot } from '@etcd-kloset/restore-plan';
 import { describeEndedLeases } from '@etcd-kloset/restore';
-import { offerNewestWrite } from '../offer-newest-write.ts';
 import { type Host, withInspectedHosts } from '../hosts.ts';
 import { confirmPlan, formatNumberedList } from '../phases.ts';
 import { predictHashAndAlarms, writeSnapshotFileToHosts } from '../restore-on-hosts.ts';
@@ -23,7 +22,7 @@ const START_MS = 300_000;
 export async function rehearseRecovery(sessionWithCache: Session): Promise<0 | 1> {
   const session = withoutCache(sessionWithCache);
   const { options, signal } = session;
-  const point = await offerNewestWrite(session, await openRestorePoint(session, options));
+  const point = await openRestorePoint(session, options);
   let result: RehearsalResult;
   try {
     const plan = await planRehearsal(session, point);
