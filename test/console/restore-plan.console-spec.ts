@@ -55,10 +55,7 @@ await describeWith(requirePrograms(), 'the restore plan on the restore page', (p
       expect(shown.map((text) => text.toLowerCase())).toEqual(
         warnings.map((text): unknown => expect.stringContaining(text.toLowerCase())),
       );
-      // The API refuses a mismatch, so no plan with a bump exists for it.
-      expect(/bumped by ([\d,]+)/.exec(status)?.[1]).toBe(
-        verification === 'mismatch' ? undefined : bumpRevision.toLocaleString('en'),
-      );
+      expect(/bumped by ([\d,]+)/.exec(status)?.[1]).toBe(bumpRevision.toLocaleString('en'));
       for (const note of notes) expect(await main.innerText()).toContain(note);
     }
   });

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { ApiProblem, bodyOf } from '@etcd-kloset/client';
-import { NAMESPACE, planRunWithApi } from '@etcd-kloset/controller/testing';
+import { NAMESPACE, planRunWithApi, toPermanentFailure } from '@etcd-kloset/controller/testing';
 import {
   describeWith,
   reserveFreePorts,
@@ -32,16 +32,15 @@ import { storeArguments } from './support/services/test-store.ts';
 import { TestSystem } from './support/services/test-system.ts';
 import { pollUntil } from '@etcd-kloset/timing';
 
-type Expected = ArrangedScenario['expected'];
 /** What an interface has shown. `text` is everything that a person would read. */
 type Shown =
   | (Omit<ExpectedPlan, 'notes' | 'verification'> & { readonly verification: string; readonly text: string })
-  | { readonly code: string | undefined; readonly message: string };
+  | { readonly code: string | undefined; readonly message: string; readonly followOffer: () => Promise<Shown> };
 
 interface Interface {
   readonly plan: (request: PlanRequest) => Promise<Shown>;
   /** States how this interface differs from the table on purpose. */
-  readonly adjust?: (expected: ExpectedPlan) => Expected;
+  readonly adjust?: (expected: ExpectedPlan) => ExpectedPlan;
 }
 
 interface CommandDocument {
@@ -53,13 +52,8 @@ interface CommandDocument {
   readonly next?: readonly string[];
 }
 
-const refuseMismatch = (expected: ExpectedPlan): Expected =>
-  expected.verification === 'mismatch'
-    ? { code: 'restore.not-equal', message: expected.warnings[0]! }
-    : expected;
-
 /** `recover` and `restore --data-dir` always bump the revision, and end a lease whose TTL is unknown. */
-const adjustForRecovery = ({ bumpRevision, warnings, notes, ...expected }: ExpectedPlan): Expected => ({
+const adjustForRecovery = ({ bumpRevision, warnings, notes, ...expected }: ExpectedPlan): ExpectedPlan => ({
   ...expected,
   bumpRevision: bumpRevision || BUMP,
   warnings: warnings.filter((each) => each !== NOT_BUMPED && each !== GUESSED_TTL),
@@ -111,12 +105,12 @@ await describeWith(
       reaper.cancelCleanup();
     });
 
-    async function planWithCommand(
+    function planWithCommand(
       [command, ...options]: readonly string[],
       { cluster, snapshot, revision, time }: PlanRequest,
       env?: NodeJS.ProcessEnv,
     ): Promise<Shown> {
-      const { code, stdout, stderr } = await runCommand(
+      return runPlanCommand(
         [
           command!,
           snapshot,
@@ -129,7 +123,18 @@ await describeWith(
         ],
         env,
       );
-      if (code !== 0) return { code: /"code":"(.*?)"/.exec(stdout + stderr)?.[1], message: stdout + stderr };
+    }
+
+    async function runPlanCommand(words: readonly string[], env?: NodeJS.ProcessEnv): Promise<Shown> {
+      const { code, stdout, stderr } = await runCommand(words, env);
+      if (code !== 0) {
+        const { error } = JSON.parse(stderr.trim().split('\n').at(-1)!) as {
+          error: { code: string; message: string; advice: string };
+        };
+        const followOffer = (): Promise<Shown> =>
+          runPlanCommand(/\n {2}etcd-kloset (.*)$/.exec(error.advice)![1]!.split(' '), env);
+        return { code: error.code, message: error.message, followOffer };
+      }
       const document = JSON.parse(stdout) as CommandDocument;
       for (const warning of document.warnings) expect(stderr.split(`warning: ${warning}`)).toHaveLength(2);
       const suggestedBump = Number(/--bump-revision=(\d+)/.exec(document.next?.join() ?? '')?.[1] ?? 0);
@@ -137,9 +142,36 @@ await describeWith(
       return { ...document, bumpRevision, text: stderr };
     }
 
-    function toRefusal(error: unknown): Shown {
+    function toRefusal(error: unknown, followOffer: (problem: ApiProblem) => Promise<Shown>): Shown {
       if (!(error instanceof ApiProblem)) throw error;
-      return { code: error.code, message: error.message };
+      return { code: error.code, message: error.message, followOffer: () => followOffer(error) };
+    }
+
+    function planWithApi({ snapshot, ...query }: PlanRequest): Promise<Shown> {
+      return bodyOf(
+        clientOf(system).GET('/v1/snapshots/{snapshot}/restore-plan', {
+          params: { path: { snapshot }, query: { ...query, bump: 'kubernetes' } },
+        }),
+      ).then(
+        (plan) => ({ ...plan, text: plan.notes.join('\n') }),
+        (error: unknown) =>
+          toRefusal(error, ({ problem }) => planWithApi({ cluster: query.cluster, ...problem!.restorePoint! })),
+      );
+    }
+
+    function planWithRun(request: PlanRequest): Promise<Shown> {
+      const followOffer = (problem: ApiProblem): Promise<Shown> => {
+        const fields = toPermanentFailure(problem)!.message.matchAll(/from\.(\w+): ([\w-]+)/g);
+        const from = Array.from(fields, ([, name, value]) => [name, name === 'revision' ? Number(value) : value]);
+        return planWithRun({ cluster: request.cluster, ...Object.fromEntries(from) } as PlanRequest);
+      };
+      return planRunWithApi(system.apiUrl, system.apiKey, request).then(
+        ({ point, warnings, summary }) => {
+          for (const warning of warnings) expect(summary).toContain(warning);
+          return { ...point, warnings: warnings.filter((each) => !ABOUT_DESTINATION.test(each)), text: summary };
+        },
+        (error: unknown) => toRefusal(error, followOffer),
+      );
     }
 
     const INTERFACES: Readonly<Record<string, Interface>> = {
@@ -169,28 +201,12 @@ await describeWith(
             sshEnvironment,
           ),
       },
-      'the API': {
-        plan: ({ snapshot, ...query }) =>
-          bodyOf(
-            clientOf(system).GET('/v1/snapshots/{snapshot}/restore-plan', {
-              params: { path: { snapshot }, query: { ...query, bump: 'kubernetes' } },
-            }),
-          ).then((plan) => ({ ...plan, text: plan.notes.join('\n') }), toRefusal),
-        adjust: refuseMismatch,
-      },
+      'the API': { plan: planWithApi },
       RestoreRun: {
-        plan: (request) =>
-          planRunWithApi(system.apiUrl, system.apiKey, request).then(({ point, warnings, summary }) => {
-            for (const warning of warnings) expect(summary).toContain(warning);
-            return {
-              ...point,
-              warnings: warnings.filter((each) => !ABOUT_DESTINATION.test(each)),
-              text: summary,
-            };
-          }, toRefusal),
+        plan: planWithRun,
         // A RestoreRun always bumps the revision, and has a line of its own about the users.
         adjust: ({ bumpRevision, warnings, notes, ...expected }) =>
-          refuseMismatch({
+          ({
             ...expected,
             bumpRevision: bumpRevision || BUMP,
             warnings: warnings.filter((each) => each !== NOT_BUMPED && each !== USERS_RETURN),
@@ -212,16 +228,30 @@ await describeWith(
       expect(data!.match(/operator|intruder/g)).toEqual(['operator', 'operator']);
     });
 
+    it.each(SCENARIO_NAMES)('is followed by a download for %s', async (name) => {
+      const {
+        request: { snapshot, ...query },
+        expected,
+      } = scenarios.get(name)!;
+      const { response, error } = await clientOf(system).GET('/v1/snapshots/{snapshot}/download', {
+        params: { path: { snapshot }, query },
+        parseAs: 'text',
+      });
+      expect(error?.code ?? response.headers.get('x-kloset-verification')).toBe(
+        'code' in expected ? expected.code : expected.verification,
+      );
+    });
+
     describe.each(Object.entries(INTERFACES))('of %s', (_, { plan, adjust }) => {
       it.each(SCENARIO_NAMES)('agrees with the table for %s', async (name) => {
         const { request, expected: inTable } = scenarios.get(name)!;
-        const expected = 'code' in inTable ? inTable : (adjust?.(inTable) ?? inTable);
         const containing = (text: string): unknown => expect.stringContaining(text);
-        const shown = await plan(request);
-        if ('code' in expected) {
-          expect(shown).toEqual({ code: expected.code, message: containing(expected.message) });
-        } else {
-          const { notes, warnings, ...point } = expected;
+        let shown = await plan(request);
+        if ('code' in inTable) expect(shown).toMatchObject({ code: inTable.code, message: containing(inTable.message) });
+        const planInTable = 'code' in inTable ? inTable.offered : inTable;
+        if (planInTable !== undefined) {
+          if ('code' in inTable && 'followOffer' in shown) shown = await shown.followOffer();
+          const { notes, warnings, ...point } = adjust?.(planInTable) ?? planInTable;
           expect(shown).toMatchObject({ ...point, warnings: warnings.map(containing) });
           for (const note of notes) expect(shown).toHaveProperty('text', containing(note));
         }

@@ -16,9 +16,10 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the restore pl
       await etcd.etcdctl(['put', key, 'value']);
       snapshot = await store.backUp('prod', etcd.endpoints);
     }
+    const source = { clusterId: 'c1', timeline: 1, members: [], alarms: [] };
     const [older] = await putRecords(store, 'corrupt-member', [
-      { time: new Date(Date.now() - 60_000) },
-      { time: new Date(), proof: 'mismatch', revision: 1_000_000 },
+      { time: new Date(Date.now() - 60_000), etcd: source },
+      { time: new Date(), proof: 'mismatch', revision: 9, etcd: source },
     ]);
     verified = older!;
     return {};

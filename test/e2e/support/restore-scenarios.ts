@@ -3,6 +3,7 @@ import { backupCluster } from '@etcd-kloset/backup';
 import { followCluster } from '@etcd-kloset/change-log';
 import { type EtcdAuth } from '@etcd-kloset/etcd';
 import {
+  changeLogObjectName,
   type Cluster,
   clusterByName,
   encryptRecord,
@@ -38,9 +39,16 @@ export interface ExpectedPlan {
   readonly notes: readonly string[];
 }
 
+interface ExpectedRefusal<Plan> {
+  readonly code: string;
+  readonly message: string;
+  /** The plan that the refusal's own offer leads to. */
+  readonly offered?: Plan | undefined;
+}
+
 export interface ArrangedScenario {
   readonly request: PlanRequest;
-  readonly expected: ExpectedPlan | { readonly code: string; readonly message: string };
+  readonly expected: ExpectedPlan | ExpectedRefusal<ExpectedPlan>;
 }
 
 /** One cluster name in the store, and the etcd that is backed up under it. */
@@ -54,10 +62,11 @@ interface Stage {
   readonly follow: () => Promise<void>;
 }
 
+type PartialPlan = Pick<ExpectedPlan, 'revision'> & Partial<ExpectedPlan>;
+
 type Arrange = (stage: Stage) => Promise<{
   readonly request?: Partial<PlanRequest>;
-  readonly expected:
-    (Pick<ExpectedPlan, 'revision'> & Partial<ExpectedPlan>) | { code: string; message: string };
+  readonly expected: PartialPlan | ExpectedRefusal<PartialPlan>;
 }>;
 
 export const BUMP = 1_000_000_000;
@@ -68,7 +77,7 @@ export const KEYS_ONLY = 'users, roles, alarms and attached files are those of t
 export const LATER_USER_SCENARIO = 'a revision from before a user was added';
 const EARLIER_USERS = 'users and roles are restored from snapshot';
 const LATER_ROLE = 'after the restore point. Check them for later changes: role "later"';
-const OLDER_IS_VERIFIED = 'The newest verified snapshot is';
+const CONTRADICTED = { proof: 'mismatch', proofReason: 'two members differ', hashKV: [] } satisfies Partial<SnapshotSummary>;
 const KUBERNETES_KEY = '/registry/configmaps/default/a';
 
 /** The scenarios share one etcd, which holds Kubernetes keys from the second one on. */
@@ -83,12 +92,13 @@ const SCENARIOS = {
     await backUp();
     return { expected: { revision } };
   },
-  'a snapshot with newer writes in the change log': async ({ put, backUp, follow }) => {
-    const { revision } = await backUp();
+  'a named snapshot with newer writes in the change log': async ({ put, backUp, follow }) => {
+    const { id, revision } = await backUp();
     const newest = await put();
     await follow();
     return {
-      expected: { revision, warnings: [`newer changes than this snapshot, up to revision ${newest} `] },
+      request: { snapshot: id },
+      expected: { revision, notes: [`the store has later writes, up to revision ${newest} `] },
     };
   },
   'the newest stored write': async ({ put, backUp, follow }) => {
@@ -96,10 +106,19 @@ const SCENARIOS = {
     const revision = await put();
     await follow();
     const warnings = [`revision ${revision} is unverified, because no hash from etcd covers it`];
-    return {
-      request: { time: 'now' },
-      expected: { revision, verification: 'unverified', warnings, notes: [KEYS_ONLY] },
-    };
+    return { expected: { revision, verification: 'unverified', warnings, notes: [KEYS_ONLY] } };
+  },
+  'a change log that has lost a segment': async ({ cluster, put, backUp, follow }) => {
+    const { revision } = await backUp();
+    await put();
+    await follow();
+    const { storage } = cluster.store;
+    const lostObjects = await Array.fromAsync(storage.list(changeLogObjectName(cluster.id, '')));
+    await put();
+    await follow();
+    for (const { name } of lostObjects) await storage.delete(name);
+    const message = `the writes after revision ${revision} cannot be restored`;
+    return { request: { time: 'now' }, expected: { code: 'moment.doubtful', message, offered: { revision } } };
   },
   'an earlier revision, with a lease that has ended since': async ({ client, put, backUp, follow }) => {
     await backUp();
@@ -118,33 +137,60 @@ const SCENARIOS = {
       },
     };
   },
-  'a change log that contradicts the hash of etcd': async ({ cluster, put, backUp, follow }) => {
-    const { etcd, compactRevision } = await backUp();
-    const revision = await put();
-    await follow();
-    const hashes = [{ revision, compactRevision, hash: 1, members: ['m1'] }];
-    await putSegment(
-      cluster,
-      {
-        etcdCluster: etcd.clusterId!,
-        timeline: etcd.timeline,
-        after: revision,
-        to: revision,
-        times: [],
-        hashes,
-      },
-      { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() },
-      new Date(),
-    );
+  'a change log that contradicts the hash of etcd': async (stage) => {
+    const { base } = await contradictChangeLog(stage);
+    const offered = { revision: base.revision };
+    return { expected: { code: 'moment.doubtful', message: 'may have wrong data', offered } };
+  },
+  'a named revision that contradicts the hash of etcd': async (stage) => {
+    const { base, revision } = await contradictChangeLog(stage);
     return {
-      request: { revision },
+      request: { snapshot: base.id, revision },
       expected: { revision, verification: 'mismatch', warnings: ['the restored data may be wrong'] },
     };
+  },
+  'a snapshot that the members contradicted': async ({ cluster, put, backUp }) => {
+    const { revision } = await backUp();
+    await put();
+    const { id } = await backUp();
+    await storeChangedCopy(cluster, id, CONTRADICTED);
+    await cluster.store.storage.delete(snapshotRecordName(cluster.id, id));
+    return { expected: { code: 'moment.doubtful', message: CONTRADICTED.proofReason, offered: { revision } } };
+  },
+  'only a snapshot that the members contradicted': async ({ cluster, backUp }) => {
+    const { id, revision } = await backUp();
+    await storeChangedCopy(cluster, id, CONTRADICTED);
+    await cluster.store.storage.delete(snapshotRecordName(cluster.id, id));
+    const offered = { revision, verification: 'mismatch', warnings: [CONTRADICTED.proofReason] } as const;
+    return { expected: { code: 'moment.doubtful', message: CONTRADICTED.proofReason, offered } };
+  },
+  'a later snapshot of a member that was cut off': async ({ cluster, put, backUp }) => {
+    const stale = await backUp();
+    await put();
+    const { id, revision } = await backUp();
+    const etcd = { ...stale.etcd, linkedRevision: stale.revision };
+    await storeChangedCopy(cluster, stale.id, { proof: 'unproven', parent: id, etcd });
+    return { expected: { revision, warnings: [`etcd was last seen at revision ${stale.revision}`] } };
+  },
+  'an old file that was imported later': async ({ cluster, put, backUp }) => {
+    const old = await backUp();
+    await put();
+    const { revision } = await backUp();
+    await storeChangedCopy(cluster, old.id, { source: 'file', proof: 'unproven', etcd: { members: [], alarms: [] } });
+    return { expected: { revision, warnings: ['nothing shows that it has newer writes'] } };
+  },
+  'an open mass deletion': async ({ client, put, backUp }) => {
+    const prefix = '/registry/configmaps/many/';
+    await Promise.all(Array.from({ length: 300 }, (_, index) => put(prefix + index)));
+    const before = await backUp();
+    await client.delete(prefix, `${prefix}z`);
+    const { revision } = await backUp();
+    return { expected: { revision, warnings: [`deleted after revision ${before.revision}`] } };
   },
   'an unverified snapshot after a verified one': async ({ cluster, backUp }) => {
     const { id, revision } = await backUp();
     await storeChangedCopy(cluster, id, { proof: 'unproven', proofReason: 'no quorum' });
-    const warnings = [`${OLDER_IS_VERIFIED} ${id}`, 'not verified against its cluster: no quorum'];
+    const warnings = ['not verified against its cluster: no quorum'];
     return { expected: { revision, verification: 'unverified', warnings } };
   },
   'a snapshot from before an earlier bump': async ({ cluster, backUp }) => {
@@ -184,9 +230,9 @@ const SCENARIOS = {
     return { request: { revision }, expected: { revision, warnings: [LATER_ROLE] } };
   },
   'a snapshot from after etcd lost its data': async ({ cluster, backUp }) => {
-    const { id, etcd } = await backUp();
+    const { id, etcd, revision } = await backUp();
     await storeChangedCopy(cluster, id, { lastUnambiguousId: id, etcd: { ...etcd, clusterId: 'abc' } });
-    return { expected: { code: 'snapshot.ambiguous', message: 'etcd lost its data' } };
+    return { expected: { code: 'snapshot.ambiguous', message: 'etcd lost its data', offered: { revision } } };
   },
   'a revision that the store does not have': async ({ backUp }) => {
     const revision = (await backUp()).revision + 100;
@@ -230,9 +276,7 @@ export async function arrangeScenarios(
       arranged.set(title, {
         request: { cluster: name, snapshot: 'latest', ...request },
         expected:
-          'code' in expected
-            ? expected
-            : { verification: 'verified', bumpRevision: BUMP, warnings: [], notes: [], ...expected },
+          'code' in expected ? { ...expected, offered: expected.offered && withDefaults(expected.offered) } : withDefaults(expected),
       });
     }
     return arranged;
@@ -240,6 +284,26 @@ export async function arrangeScenarios(
     client.close();
     await storage.close();
   }
+}
+
+function withDefaults(plan: PartialPlan): ExpectedPlan {
+  return { verification: 'verified', bumpRevision: BUMP, warnings: [], notes: [], ...plan };
+}
+
+/** Stores one write in the change log, with a hash that does not match it. */
+async function contradictChangeLog({ cluster, put, backUp, follow }: Stage): Promise<{ base: SnapshotSummary; revision: number }> {
+  const base = await backUp();
+  const { etcd, compactRevision } = base;
+  const revision = await put();
+  await follow();
+  const hashes = [{ revision, compactRevision, hash: 1, members: ['m1'] }];
+  await putSegment(
+    cluster,
+    { etcdCluster: etcd.clusterId!, timeline: etcd.timeline, after: revision, to: revision, times: [], hashes },
+    { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() },
+    new Date(),
+  );
+  return { base, revision };
 }
 
 async function followUpTo(cluster: Cluster, endpoints: readonly string[], revision: number): Promise<void> {

@@ -1,4 +1,5 @@
 import { type OpenedSnapshot, SnapshotOperationError, tuneGcForStreaming } from '@etcd-kloset/snapshot-io';
+import { offerPointBeforeDeletion } from '@etcd-kloset/health';
 import { findRestoreToolOnHost } from '@etcd-kloset/recover';
 import {
   type AttachedFile,
@@ -64,10 +65,9 @@ export const restore: Action<typeof restoreOptions> = async (invocation) => {
     requireChunkDecryption(ring);
     const [snapshotReference = 'latest'] = invocation.arguments;
     const prefix = parsePrefixArgument(invocation, 1);
-    const restorePoint = await selectRestorePoint(
-      { store, ring },
-      { ...options, reference: snapshotReference },
-      signal,
+    const restorePoint = await offerPointBeforeDeletion(
+      await selectRestorePoint({ store, ring }, { ...options, reference: snapshotReference }, signal),
+      (revision) => `repeat this command with --revision ${revision}`,
     );
     restorePoint.notes.forEach(report.note);
     restorePoint.warnings.forEach(report.warn);

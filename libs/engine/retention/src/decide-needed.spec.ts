@@ -58,13 +58,18 @@ const NEWEST = 'newest,newest-proven';
 describe('whatever the rules say, retention keeps', () => {
   it.each<[string, SnapshotChanges, Record<number, string>]>([
     ['unverified', UNVERIFIED, { 2: 'newest-proven', 3: 'newest' }],
-    ['incomplete', { isIncomplete: true }, { 2: 'newest-proven', 3: 'newest' }],
+    ['incomplete', { isIncomplete: true }, { 2: NEWEST, 3: 'newest' }],
     ['unreadable', { isUnreadable: true }, { 2: NEWEST, 3: 'newest,unreadable' }],
     ['from a retired key', { hasRetiredKey: true }, { 2: NEWEST, 3: 'newest,ended-keys' }],
     ['forgotten', EXPIRED, { 2: NEWEST, 3: 'newest' }],
     ['an extra base', { labels: EXTRA_BASE_LABELS }, { 2: 'newest-proven', 3: NEWEST }],
   ])('the newest usable snapshots beside one that is %s', (_, changes, expected) => {
     expect(listReasons([snapshot(1), snapshot(2), snapshot(3, changes)])).toEqual(expected);
+  });
+
+  it('the highest revision of the timeline beside the snapshot of a member that was cut off', () => {
+    const snapshots = [1, 9, 5].map((revision, index) => snapshot(index + 1, { ...UNVERIFIED, revision }));
+    expect(listReasons(snapshots)).toEqual({ 2: 'newest', 3: 'newest' });
   });
 
   it('the snapshot that `latest` means, and never a backdated one as the newest', () => {
