@@ -37,6 +37,7 @@ import {
   expectCopied,
   expectPromisesKept,
   expectRepaired,
+  expectRightVerdict,
   expectWindowKept,
   findPromisedWindowMs,
 } from './oracle/command-results.ts';
@@ -177,10 +178,10 @@ async function execute(world: World, event: HistoryEvent): Promise<unknown> {
   }
 }
 
-export function backUp(world: World, options: Partial<BackupOptions>): Promise<SnapshotSummary> {
+export async function backUp(world: World, options: Partial<BackupOptions>): Promise<SnapshotSummary> {
   const { store, keys } = world.stores.primary;
   const warn = (line: string): void => world.note(`  backup: ${line}`);
-  return backupCluster({
+  const summary = await backupCluster({
     store,
     ring: keys.writer,
     cluster: CLUSTER_NAME,
@@ -188,6 +189,8 @@ export function backUp(world: World, options: Partial<BackupOptions>): Promise<S
     warn,
     ...options,
   });
+  expectRightVerdict(world, summary);
+  return summary;
 }
 
 /** Confirms with the writer key that the name belongs to the etcd that is backed up next. */

@@ -1,7 +1,7 @@
 /* Restores as `etcd-kloset restore` does, and finds out which state of the model the file holds. */
 import { buffer } from 'node:stream/consumers';
-import { findNewestWriteAfterSnapshot, resolveRestorePoint } from '@etcd-kloset/catalog';
-import { isKlosetError } from '@etcd-kloset/errors';
+import { resolveRestorePoint } from '@etcd-kloset/catalog';
+import { findOfferedPoint, isKlosetError } from '@etcd-kloset/errors';
 import { withReadMemo } from '@etcd-kloset/kloset';
 import { deriveSnapshotAtRevision, openSnapshot, streamOpenedSnapshot } from '@etcd-kloset/restore';
 import { type RawRow, readKeyBucket } from '../model/encoding.ts';
@@ -11,8 +11,8 @@ import { CLUSTER_NAME, type SimulatedStore, type World } from '../world.ts';
 export interface Question {
   /** Default: `latest`. */
   readonly snapshot?: string;
-  readonly time?: Date | 'now';
-  readonly revision?: number;
+  readonly time?: Date | 'now' | undefined;
+  readonly revision?: number | undefined;
 }
 
 export interface Restored {
@@ -26,6 +26,8 @@ export interface Restored {
 export interface Refused {
   readonly code: string;
   readonly refusal: string;
+  /** The restore point that the refusal offers instead. */
+  readonly offered?: Question | undefined;
 }
 
 export async function restore(
@@ -42,9 +44,8 @@ export async function restore(
     );
     const base = await openSnapshot(store, ring, point.snapshot, CLUSTER_NAME);
     const opened = point.revision === undefined ? base : await deriveSnapshotAtRevision(base, point.revision);
-    const newer = (time ?? revision) === undefined ? await findNewestWriteAfterSnapshot(base) : undefined;
     const verification = (await opened.verify?.())?.status;
-    const stream = await streamOpenedSnapshot(() => Promise.resolve({ ...opened, verify: undefined }));
+    const stream = await streamOpenedSnapshot(() => Promise.resolve(opened));
     const rows = readKeyBucket(await buffer(stream.parts));
     const restoredRevision = Math.max(1, opened.summary.revision);
     return {
@@ -52,12 +53,12 @@ export async function restore(
       states: listStates(world).filter(
         (state) => state.revision === restoredRevision && holdsState(rows, state),
       ),
-      warnings: [...point.warnings, ...(newer === undefined ? [] : ['the change log has newer changes'])],
+      warnings: point.warnings,
       verification,
     };
   } catch (error) {
     if (!isKlosetError(error)) return { code: 'crash', refusal: String((error as Error).stack) };
-    return { code: error.code, refusal: `${error.message} (${error.advice ?? 'no advice'})` };
+    return { code: error.code, refusal: `${error.message} (${error.advice ?? 'no advice'})`, offered: findOfferedPoint(error) };
   }
 }
 

@@ -1,5 +1,5 @@
 /* Checks the promises of the maintenance commands. A command is judged only if nothing else has changed the store meanwhile, except a follower. */
-import { type CheckResult, listSnapshots, parseIdTime } from '@etcd-kloset/kloset';
+import { type CheckResult, judgeBackup, listSnapshots, parseIdTime, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { HostProcess } from '../model/host-process.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { type SimulatedStore, type World } from '../world.ts';
@@ -12,6 +12,7 @@ import {
   ROTATION_GRACE_MS,
   type StoredPiece,
 } from './inventory.ts';
+import { isCoveredByHash } from './judge-answer.ts';
 import { StoreFacts } from './store-facts.ts';
 
 const MAX_STORE_CLOCK_ERROR_MS = 16 * 3_600_000;
@@ -21,6 +22,22 @@ export function findPromisedWindowMs({ promises, hadWrongStoreClock }: World): n
   return (
     (promises.policies.at(-1)?.windowMs ?? Infinity) - (hadWrongStoreClock ? MAX_STORE_CLOCK_ERROR_MS : 0)
   );
+}
+
+/** A backup succeeds only if it is verified and follows no data loss, and a failure names a true cause. */
+export function expectRightVerdict(world: World, summary: SnapshotSummary): void {
+  const facts = new StoreFacts(world, world.stores.primary);
+  const { id } = summary;
+  const failure = judgeBackup(summary);
+  if (failure === undefined) {
+    if (!isCoveredByHash(facts, world.inventory.pieces.get(id)!.state))
+      world.report('a backup succeeds without a hash', id);
+    if (facts.openDataLoss?.id === id && !facts.hasForeignBackup) world.report('a backup succeeds after a data loss', id);
+  } else if (
+    failure.code === 'backup.mismatch' ||
+    (failure.code === 'backup.after-data-loss' && !facts.hasApparentDataLoss && !facts.hasForeignBackup)
+  )
+    world.report(`a backup fails with the false cause ${failure.code}`, id);
 }
 
 /** Runs a command. @returns whether it was the only one, and no object was damaged meanwhile */

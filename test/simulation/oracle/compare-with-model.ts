@@ -6,7 +6,7 @@ import { scheduler } from '../runtime/scheduler.ts';
 import { CLUSTER_NAME, type SimulatedStore, type World } from '../world.ts';
 import { describeAnswer, describeQuestion, type Question, restore } from './ask-product.ts';
 import { type Piece } from './inventory.ts';
-import { isCoveredByHash, judgeAnswer, judgeData } from './judge-answer.ts';
+import { isCoveredByHash, judgeAnswer, judgeData, judgeOffer } from './judge-answer.ts';
 import { StoreFacts } from './store-facts.ts';
 
 const POLICY = { rpoMs: 26 * 3_600_000, maxLagMs: 3 * 60_000 };
@@ -32,6 +32,13 @@ export async function askAndJudge(facts: StoreFacts, question: Question): Promis
   const answer = await restore(world, store, question);
   for (const rule of judgeAnswer(facts, question, answer))
     world.report(rule, `${describeQuestion(question)} from ${store.name} gave ${describeAnswer(answer)}`);
+  if (!('refusal' in answer) || answer.offered === undefined) return;
+  const offeredAnswer = await restore(world, store, answer.offered);
+  for (const rule of judgeOffer(facts, answer, offeredAnswer))
+    world.report(
+      rule,
+      `${describeAnswer(answer)} Then ${describeQuestion(answer.offered)} from ${store.name} gave ${describeAnswer(offeredAnswer)}`,
+    );
 }
 
 function chooseQuestions({ world: { etcd } }: StoreFacts, random: Random): Question[] {
@@ -54,7 +61,6 @@ function chooseQuestions({ world: { etcd } }: StoreFacts, random: Random): Quest
   ];
   return [
     {},
-    { time: 'now' },
     ...times.map(({ since, until }) => ({ time: new Date(random.between(since + 200, until - 100)) })),
     ...random.sample(periods, 2).map(({ revision }) => ({ revision })),
     // A restore that is slightly late shows only just before a write.
@@ -140,15 +146,15 @@ export async function expectRecovered(world: World): Promise<void> {
       ({ id, era }) => era === world.etcd.period.era && world.declaredSnapshotIds.has(id),
     );
   await world.instantly(async () => {
-    for (const time of ['now', new Date(scheduler.now - 10_000)] as const) {
+    for (const time of [undefined, new Date(scheduler.now - 10_000)] as const) {
       const answer = await restore(world, primary, { time });
       if ('refusal' in answer && /lost its data/.test(answer.refusal) && mayNeedConfirmation) continue;
       const isExact = !('refusal' in answer) && answer.states.includes(world.etcd.disk.state);
       const isExpectedWarning = (warning: string): boolean =>
         world.hadWrongStoreClock && MISDATED_SNAPSHOT_WARNING.test(warning);
-      if (!isExact || (time === 'now' && !answer.warnings.every(isExpectedWarning)))
+      if (!isExact || (time === undefined && !answer.warnings.every(isExpectedWarning)))
         world.report(
-          `${time === 'now' ? '--time now' : 'a recent time'} fails after the faults have ended`,
+          `${time === undefined ? 'latest' : 'a recent time'} fails after the faults have ended`,
           describeAnswer(answer),
         );
     }

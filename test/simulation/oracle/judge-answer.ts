@@ -1,5 +1,6 @@
 /*
  * Judges one restore. The answer must be the model's state, an earlier state with a warning, or a refusal that names the true cause.
+ * For `latest`, a warning excuses no earlier state, and a refusal offers a state that can be restored.
  * A restore point that is intact and unambiguous must be restored.
  */
 import { isAncestorOrSelf, type State, stateAt } from '../model/etcd-model.ts';
@@ -13,13 +14,13 @@ const PRECISION_MS = 1000;
 const SNAPSHOT_OBJECTS = /\/(chunks|tables|snapshots)\//;
 
 /** The warnings which say that the restored data comes from an imported file. They name that file. */
-const FROM_IMPORT = /(?:is in|is taken from) the imported file|, is an imported file/;
+const FROM_IMPORT = /(?:is in|is taken from) the imported file/;
 /** The warnings which say that the restored data may be another cluster's. */
 const FROM_OTHER_CLUSTER =
   /another cluster (?:was also backed up|had its name)|may be from another cluster|may refer to two clusters/;
 /** The warnings which say that a revision may come from another history than the current one. */
 const FROM_OTHER_HISTORY =
-  /no restore has undone|may have been undone|taken from an earlier one|clock had stopped|lost its data|may refer to two clusters|cannot be read, so newer writes/;
+  /no restore has undone|may have been undone|taken from an earlier one|clock had stopped|lost its data|may refer to two clusters|cannot be read/;
 
 interface Expectation {
   /** Whether a state is the right answer. */
@@ -29,7 +30,7 @@ interface Expectation {
   /** A refusal is wrong, because the store holds an answer. */
   readonly mustAnswer: boolean;
   /** An earlier state is wrong even with a warning. */
-  readonly isTooEarly?: (state: State) => boolean;
+  readonly isTooEarly?: boolean;
 }
 
 /** What must be true for a message to be given, by the cause that it names. */
@@ -75,29 +76,21 @@ export function* judgeAnswer(
   question: Question,
   answer: Restored | Refused,
 ): Generator<string> {
-  const kind =
-    question.time === 'now'
-      ? '--time now'
-      : question.time
-        ? '--time'
-        : question.revision
-          ? '--revision'
-          : 'latest';
+  const kind = question.time ? '--time' : question.revision ? '--revision' : 'latest';
   for (const message of 'refusal' in answer ? [answer.refusal] : answer.warnings)
     for (const [pattern, isTrue] of CAUSES)
       if (pattern.test(message) && !isTrue(facts, question))
         yield `a message names a false cause: ${pattern.source}`;
   const expected = expect(facts, question);
-  const isLossOpen =
-    facts.openDataLoss !== undefined &&
-    (kind === 'latest' || kind === '--time now') &&
-    !facts.hasForeignBackup;
+  const isLossOpen = facts.openDataLoss !== undefined && kind === 'latest' && !facts.hasForeignBackup;
   if ('refusal' in answer) {
     if (answer.code === 'crash') yield 'a restore crashes';
     else if (isLossOpen && !/lost its data/.test(answer.refusal) && !isExcused(facts, answer, kind))
       yield `${kind} does not name the data loss`;
     else if (expected.mustAnswer && !isExcused(facts, answer, kind))
       yield `${kind} refuses an intact restore point`;
+    if (kind === 'latest' && /^(moment|snapshot)\.(ambiguous|doubtful)/.test(answer.code) && answer.offered === undefined)
+      yield 'a refusal of latest offers nothing';
     return;
   }
   const { states, warnings } = answer;
@@ -117,15 +110,12 @@ export function* judgeAnswer(
       yield `${kind} restores the other cluster without a warning`;
     return;
   }
-  if (warnings.length === 0) yield `${kind} restores a wrong state without a warning`;
+  if (kind === 'latest') yield 'latest is not the newest stored write';
+  else if (warnings.length === 0) yield `${kind} restores a wrong state without a warning`;
   else if (!states.some(expected.isEarlier)) yield `${kind} restores a later state`;
   else if (kind === '--revision' && !warnings.some((each) => FROM_OTHER_HISTORY.test(each)))
     yield `${kind} restores an undone state, and no warning says so`;
-  else if (
-    expected.isTooEarly !== undefined &&
-    states.every(expected.isTooEarly) &&
-    !isNewestSegmentUndated(facts, warnings)
-  )
+  else if (expected.isTooEarly === true)
     yield `${kind} leaves out intact writes`;
 }
 
@@ -146,16 +136,22 @@ function isAnnouncedImport(
   return pieces.some(
     ({ id, kind, state, storedAt, isUndated, isForeign }) =>
       kind === 'import' &&
-      (time === undefined ||
-        (time === 'now' && (isOnlyData(storedAt!) || (isUndated && !isForeign && isAhead(state))))) &&
+      time === undefined &&
+      (revision !== undefined || isOnlyData(storedAt!) || (isUndated && !isForeign && isAhead(state))) &&
       answer.states.includes(stateAt(state, revision ?? Infinity)) &&
       answer.warnings.some((each) => FROM_IMPORT.test(each) && each.includes(id)),
   );
 }
 
-/** A follower that was reverted with etcd cannot date its writes, so the store cannot order the two histories. See ../README.md. */
-function isNewestSegmentUndated(facts: StoreFacts, warnings: readonly string[]): boolean {
-  return facts.hasConflictingNewestSegment && warnings.some((each) => /clock had stopped/.test(each));
+/** Yields the rules that the point violates which a refusal has offered. */
+export function* judgeOffer(facts: StoreFacts, refusal: Refused, answer: Restored | Refused): Generator<string> {
+  if ('refusal' in answer) {
+    // A data loss can coincide with damage, whose own refusal then offers the last state before it.
+    const isNextOffer = refusal.code === 'snapshot.ambiguous' && answer.offered !== undefined;
+    if (!isNextOffer && !facts.hasUncheckedDamage(SNAPSHOT_OBJECTS)) yield 'an offered restore point is refused';
+    return;
+  }
+  yield* judgeData(facts, answer);
 }
 
 /** Judges the rows and the verdict of a restore, whatever was asked for. */
@@ -177,11 +173,13 @@ export function isCoveredByHash({ world: { etcd, otherEtcd } }: StoreFacts, stat
 function isExcused(facts: StoreFacts, { code, refusal }: Refused, kind: string): boolean {
   if (/may refer to two clusters|lost its data/.test(refusal)) return kind !== '--time';
   if (/imported file without any keys/.test(refusal) && kind === 'latest') return true;
+  // A follower that was reverted with etcd cannot date its writes, so the store cannot order the two histories. See ../README.md.
+  if (/clock had stopped/.test(refusal)) return facts.hasRollback;
+  // The product cannot see how far a damaged object reached.
+  if (code === 'moment.doubtful') return facts.pieces.some(({ isIntact }) => !isIntact);
   if (!/^(object|seal|storage)\.|^snapshot\.incomplete/.test(code)) return false;
-  // `latest` alone means one snapshot. For other restore points, the product must use an older snapshot once the damage is known.
-  return kind === 'latest'
-    ? facts.damagedObjects(SNAPSHOT_OBJECTS).length > 0
-    : facts.hasUncheckedDamage(SNAPSHOT_OBJECTS);
+  // The product must use an older snapshot once the damage is known.
+  return facts.hasUncheckedDamage(SNAPSHOT_OBJECTS);
 }
 
 function expect(facts: StoreFacts, { time, revision }: Question): Expectation {
@@ -209,10 +207,7 @@ function expect(facts: StoreFacts, { time, revision }: Question): Expectation {
   return {
     isRight: (state) => tips.includes(state),
     isEarlier,
-    mustAnswer: newestRestorable !== undefined,
-    // An etcd at revision 1 has no writes that could be left out.
-    isTooEarly: (state) =>
-      time === 'now' && (newestRestorable?.revision ?? 1) > 1 && !isAncestorOrSelf(newestRestorable!, state),
+    mustAnswer: newestRestorable !== undefined && newestRestorable === newest!.state,
   };
 }
 
@@ -265,6 +260,6 @@ function expectAtTime(facts: StoreFacts, timeMs: number): Expectation {
     isRight: (state) => facts.hadState(state, timeMs - PRECISION_MS, timeMs),
     isEarlier: (state) => facts.hadState(state, 0, timeMs),
     mustAnswer,
-    isTooEarly: () => mustAnswer && isTimely,
+    isTooEarly: mustAnswer && isTimely,
   };
 }

@@ -97,16 +97,6 @@ export class StoreFacts {
     return this.world.etcd.period.era > 0;
   }
 
-  /** Whether the newest piece is a segment that contradicts a segment from before a rollback. */
-  get hasConflictingNewestSegment(): boolean {
-    const { newest } = this;
-    const conflictsWith = ({ kind, era, states }: Piece, later: Piece): boolean =>
-      kind === 'segment' &&
-      era < later.era &&
-      states.some((state) => state.revision <= later.state.revision && !isAncestorOrSelf(state, later.state));
-    return newest?.kind === 'segment' && this.livePieces.some((piece) => conflictsWith(piece, newest));
-  }
-
   /** Whether a stored piece lacks the first keys of an earlier piece, or shares no key version with anything that was stored before it. */
   get hasDataLoss(): boolean {
     const own = [...this.world.inventory.pieces.values()].filter(({ isForeign }) => !isForeign);

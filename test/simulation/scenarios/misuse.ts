@@ -131,7 +131,7 @@ async function runMisuse(script: Script, misuse: Misuse): Promise<void> {
   await installation.expectNoAlarm();
   await script.expectListed(installation.snapshots);
   await script.expectRestorable('the newest write', [
-    { ...installation.writes.at(-1)!, question: { time: 'now' } },
+    { ...installation.writes.at(-1)!, question: {} },
   ]);
 }
 

@@ -133,7 +133,6 @@ export class Script {
     const facts = new StoreFacts(world, primary);
     const questions: Question[] = [
       {},
-      { time: 'now' },
       ...Array.from(new Set(periods.map(({ disk }) => disk.state.revision)), (revision) => ({ revision })),
       ...periods.filter(({ since }) => since > START_MS).map(({ since }) => ({ time: new Date(since - 1) })),
     ];
