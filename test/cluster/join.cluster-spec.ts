@@ -244,7 +244,7 @@ describe('two kubeadm clusters that join with one manifest', () => {
     await prepareHost(cp(3));
     await runAsOperator(
       cluster().desk,
-      `etcd-kloset recover latest --time now --ssh cp3 --drop-other-members --yes ${IN_STORE}`,
+      `etcd-kloset recover latest --ssh cp3 --drop-other-members --yes ${IN_STORE}`,
     );
     expect(await cp(3).sh('cat /etc/kubernetes/manifests/kube-apiserver.yaml')).toContain(
       `kube-apiserver:${version}`,

@@ -66,7 +66,7 @@ describe('three kubeadm hosts that the chart backs up', () => {
   /** Writes the marker, and waits until the change log has it. No snapshot has it then. */
   async function writeMarkerToChangeLog(value: string): Promise<void> {
     await writeMarker(getCluster(), value);
-    const command = `etcd-kloset get latest /registry/configmaps/default/marker --time now ${readStoreOptions()}`;
+    const command = `etcd-kloset get latest /registry/configmaps/default/marker ${readStoreOptions()}`;
     await waitFor(
       'the marker in the change log',
       async () => (await getCluster().desk.sh(`${SIGN_IN}; ${command}`)).includes(value),

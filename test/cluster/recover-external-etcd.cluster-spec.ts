@@ -86,7 +86,7 @@ it('protects a cluster with an external etcd, and reads its encrypted Secrets af
   await runAsOperator(desk, await readFromSheet('rehearsal', '--ssh cp2'));
   await Promise.all([cp1.powerOff(), cp8.powerOff()]);
   const newHosts = '--ssh cp5,cp9 --api-servers cp2';
-  const recover = `${await readFromSheet(2, newHosts)} --time now --drop-other-members`;
+  const recover = `${await readFromSheet(2, newHosts)} --drop-other-members`;
   await runAsOperator(desk, `${recover}\n${await readFromSheet(3, newHosts)}\n${recover}`);
   expect(await readSecret()).toBe('opensesame');
   expect(await desk.sh('kubectl get nodes -l node-role.kubernetes.io/control-plane -o name')).toContain(
@@ -108,7 +108,7 @@ it("replaces a lost host of kubespray's layout, and the new host survives a rebo
   await runAsOperator(desk, await readFromSheet('rehearsal', '--ssh cp2'));
   await cp1.powerOff();
 
-  const recover = `${await readFromSheet(2, '--ssh cp2')} --time now --drop-other-members`;
+  const recover = `${await readFromSheet(2, '--ssh cp2')} --drop-other-members`;
   expect((await tryOnWorkstation(hosts, recover)).stderr).toContain('it lacks /usr/local/bin/etcd');
   await cp2.sh(installEtcd);
   await runAsOperator(desk, recover);

@@ -50,9 +50,7 @@ describe('recover on one kubeadm host with etcd 3.6, and a worker', () => {
     const writeAndAwaitChangeLog = async (value: string): Promise<void> => {
       await writeMarker(cluster, value);
       await waitFor('the change log', async () =>
-        (await backups.run('get latest /registry/configmaps/default/marker --time now')).stdout.includes(
-          value,
-        ),
+        (await backups.run('get latest /registry/configmaps/default/marker')).stdout.includes(value),
       );
     };
     await writeAndAwaitChangeLog('first write');
@@ -89,9 +87,10 @@ describe('recover on one kubeadm host with etcd 3.6, and a worker', () => {
     await expectOneWorkingCluster(cluster, [cp1]);
     await writeMarker(cluster, 'between the recoveries');
 
-    // A failed check changes the exit code only with --require-checks.
     await cluster.workers[0]!.sh('systemctl stop kubelet');
-    expect(listStatuses(await recover(`${snapshot} --yes --check-timeout 20s`))).toMatchObject({
+    expect(
+      listStatuses(await recover(`${snapshot} --yes --check-timeout 20s --no-require-checks`)),
+    ).toMatchObject({
       nodes: 'failed',
     });
     await cluster.workers[0]!.sh('systemctl start kubelet');

@@ -21,10 +21,8 @@ describe('Patroni on three hosts', () => {
 
   const onAllHosts = (script: string): Promise<string[]> =>
     Promise.all(members.map((host) => host.sh(script)));
-  const readStoredLeader = async (options = ''): Promise<string> =>
-    (
-      await tryOnWorkstation(hosts, `etcd-kloset get latest ${LEADER_KEY} ${options} ${storeOptions}`)
-    ).stdout.trim();
+  const readStoredLeader = async (): Promise<string> =>
+    (await tryOnWorkstation(hosts, `etcd-kloset get latest ${LEADER_KEY} ${storeOptions}`)).stdout.trim();
   const recover = (words: string): Promise<string> =>
     runAsOperator(hosts.desk, `etcd-kloset recover ${words} ${storeOptions}`);
 
@@ -79,26 +77,27 @@ describe('Patroni on three hosts', () => {
   });
   afterAll(() => hosts.remove());
 
-  it.each(['latest', '--time now'])(
+  it.each(['the last snapshot', 'latest'])(
     "has one primary with every committed row after a failover, the loss of etcd's data, and recover %s",
     async (point) => {
       const oldPrimary = await findPrimary();
       const others = members.filter((host) => host !== oldPrimary);
-      await oldPrimary.sh('etcd-kloset backup');
+      const { snapshot } = JSON.parse(await oldPrimary.sh('etcd-kloset backup --json')) as {
+        snapshot: string;
+      };
       await oldPrimary.sh('systemctl stop patroni');
       const newPrimary = await findPrimary(others);
       await commitRows(newPrimary, others);
       await waitFor(
         'the failover in the change log',
-        async () => (await readStoredLeader('--time now')) === newPrimary.name,
+        async () => (await readStoredLeader()) === newPrimary.name,
       );
-      expect(await readStoredLeader()).toBe(newPrimary.name);
 
       // etcd dies without a stop job, so Patroni keeps running.
       await onAllHosts(`sed -i s/Restart=always/Restart=no/ /etc/systemd/system/etcd.service; systemctl daemon-reload
         systemctl kill --signal KILL etcd; rm -r /var/lib/etcd/member`);
       await sleep(LEADER_TTL_SECONDS * 1000);
-      const output = await recover(`${point} --ssh cp1,cp2,cp3`);
+      const output = await recover(`${point === 'latest' ? point : snapshot} --ssh cp1,cp2,cp3`);
       expect(output).toMatch(/are ended, which removes \d keys \("\/service\/pg\/leader"/);
       expect(output).toContain(
         `On ${newPrimary.name}, these units stop together with etcd, and are started again: ${UNITS.replaceAll(' ', ', ')}.`,

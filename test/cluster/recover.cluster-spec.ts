@@ -42,7 +42,7 @@ describe('recover --ssh on three kubeadm hosts and a worker', () => {
     const unnamed = await backups.run(`recover ${ALL} --yes`);
     expect(unnamed.code).toBe(1);
     expect(unnamed.stderr).toMatch(
-      new RegExp(`started empty after the snapshot[^]*Recover from the snapshot: .* ${snapshot}`),
+      new RegExp(`started empty after the snapshot[^]*Recover the newest stored write: .* ${snapshot}`),
     );
     expect(await backups.json(`recover latest ${ALL}`)).toMatchObject({
       dryRun: true,

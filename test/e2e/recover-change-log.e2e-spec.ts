@@ -69,7 +69,7 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
   beforeAll(async () => {
     await host.put('a', 'of the backup');
     const cluster = [...owner, '--cluster', 'prod', '--endpoints', host.endpoint];
-    snapshot = (await runJson<{ id: string }>(['backup', ...cluster])).id;
+    ({ snapshot } = await runJson<{ snapshot: string }>(['backup', ...cluster]));
     follower = startCommand(['follow', ...cluster, '--interval', '10s']);
     good = Number(await host.put('a', 'written since'));
     mistake = Number(await host.put('a', 'by mistake'));
@@ -130,7 +130,9 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
         ['Type yes: ', 'no'],
       ],
     );
-    expect(output).toMatch(/1\. From this member[^]*Type 1 or 2[^]*Recovery of prod from a member's data[^]*Type yes: no/);
+    expect(output).toMatch(
+      /1\. From this member[^]*Type 1 or 2[^]*Recovery of prod from a member's data[^]*Type yes: no/,
+    );
     expect(output.match(/Diagnosis:/g)).toHaveLength(1);
   });
 
@@ -140,20 +142,30 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
     rmSync(path.join(host.root, 'var/lib/etcd/member'), { recursive: true, force: true });
   }
 
-  needs(TERMINAL).it('restores the newest stored write in a terminal, after etcd has lost its data', async () => {
-    await loseData();
-    const { code, output } = await runInTerminal(['recover', ...owner, '--host-root', host.root], host.environment, [
-      ['Type yes: ', 'yes'],
-    ]);
-    expect(output.match(/Diagnosis:/g)).toHaveLength(1);
-    expect(output).toContain('etcd-kloset recover latest --');
-    expect({ code, output }).toMatchObject({ code: 0 });
-    expect(await host.get('a')).toBe('by mistake');
-  });
+  needs(TERMINAL).it(
+    'restores the newest stored write in a terminal, after etcd has lost its data',
+    async () => {
+      await loseData();
+      const { code, output } = await runInTerminal(
+        ['recover', ...owner, '--host-root', host.root],
+        host.environment,
+        [['Type yes: ', 'yes']],
+      );
+      expect(output.match(/Diagnosis:/g)).toHaveLength(1);
+      expect(output).toContain('etcd-kloset recover latest --');
+      expect({ code, output }).toMatchObject({ code: 0 });
+      expect(await host.get('a')).toBe('by mistake');
+    },
+  );
 
   it('keeps the data of an undone recovery out of `latest`', async () => {
     const readLatest = async (): Promise<number> =>
-      (await runJson<{ revision: number }>(['recover', 'latest', ...owner, '--dry-run', '--host-root', host.root], host.environment)).revision;
+      (
+        await runJson<{ revision: number }>(
+          ['recover', 'latest', ...owner, '--dry-run', '--host-root', host.root],
+          host.environment,
+        )
+      ).revision;
     expect((await recover(snapshot)).code).toBe(0);
     await runJson(['backup', ...owner, '--cluster', 'prod', '--endpoints', host.endpoint]);
     expect(await readLatest()).toBeGreaterThan(mistake);
@@ -167,8 +179,14 @@ await describeWith(requireEtcd(), 'recover to a restore point in the change log'
     for (const entry of readdirSync(changeLog, { recursive: true, withFileTypes: true }))
       if (entry.isFile()) writeFileSync(path.join(entry.parentPath, entry.name), 'corrupt');
     const { code, stderr } = await recover();
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/Diagnosis:[^]*cannot be restored: .* is corrupt/)]);
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringMatching(/Diagnosis:[^]*cannot be restored: .* is corrupt/),
+    ]);
     const [, ...offered] = stderr.trim().split('\n').at(-1)!.trim().split(' ');
-    expect([(await runCommand(offered, host.environment)).code, await host.get('a')]).toEqual([0, 'of the backup']);
+    expect([(await runCommand(offered, host.environment)).code, await host.get('a')]).toEqual([
+      0,
+      'of the backup',
+    ]);
   });
 });

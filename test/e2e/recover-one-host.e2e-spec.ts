@@ -287,11 +287,11 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
     expect(stderr).toMatch(
       /authentication is enabled in this snapshot[\s\S]*matches the snapshot[\s\S]*these checks failed: etcd/,
     );
-    expect(code).toBe(0);
+    expect(code).toBe(1);
     expect(await host.get('a', root)).toBe('of the backup');
 
     await raise('NOSPACE');
-    const again = await recover('--from-member', '--cluster', 'prod', ...owner);
+    const again = await recover('--from-member', '--cluster', 'prod', '--no-require-checks', ...owner);
     expect(again.stderr).toContain('the restored NOSPACE alarm is disarmed');
     expect(again.code).toBe(0);
     await host.put('a', 'x', root);

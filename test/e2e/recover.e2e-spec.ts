@@ -114,7 +114,9 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     expect(undecided.stderr).toMatch(
       /From this member: revision \d+.*\n +etcd-kloset recover --from-member /,
     );
-    expect(undecided.stderr).toMatch(/From the newest stored write: .*2 keys changed.*\n +etcd-kloset recover latest /);
+    expect(undecided.stderr).toMatch(
+      /From the newest stored write: .*2 keys changed.*\n +etcd-kloset recover latest /,
+    );
 
     const asked = await recover(one, snapshot);
     expect(asked).toMatchObject({ code: 1, stdout: '' });

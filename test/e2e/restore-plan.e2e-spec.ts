@@ -35,7 +35,11 @@ import { pollUntil } from '@etcd-kloset/timing';
 /** What an interface has shown. `text` is everything that a person would read. */
 type Shown =
   | (Omit<ExpectedPlan, 'notes' | 'verification'> & { readonly verification: string; readonly text: string })
-  | { readonly code: string | undefined; readonly message: string; readonly followOffer: () => Promise<Shown> };
+  | {
+      readonly code: string | undefined;
+      readonly message: string;
+      readonly followOffer: () => Promise<Shown>;
+    };
 
 interface Interface {
   readonly plan: (request: PlanRequest) => Promise<Shown>;
@@ -155,20 +159,29 @@ await describeWith(
       ).then(
         (plan) => ({ ...plan, text: plan.notes.join('\n') }),
         (error: unknown) =>
-          toRefusal(error, ({ problem }) => planWithApi({ cluster: query.cluster, ...problem!.restorePoint! })),
+          toRefusal(error, ({ problem }) =>
+            planWithApi({ cluster: query.cluster, ...problem!.restorePoint! }),
+          ),
       );
     }
 
     function planWithRun(request: PlanRequest): Promise<Shown> {
       const followOffer = (problem: ApiProblem): Promise<Shown> => {
         const fields = toPermanentFailure(problem)!.message.matchAll(/from\.(\w+): ([\w-]+)/g);
-        const from = Array.from(fields, ([, name, value]) => [name, name === 'revision' ? Number(value) : value]);
+        const from = Array.from(fields, ([, name, value]) => [
+          name,
+          name === 'revision' ? Number(value) : value,
+        ]);
         return planWithRun({ cluster: request.cluster, ...Object.fromEntries(from) } as PlanRequest);
       };
       return planRunWithApi(system.apiUrl, system.apiKey, request).then(
         ({ point, warnings, summary }) => {
           for (const warning of warnings) expect(summary).toContain(warning);
-          return { ...point, warnings: warnings.filter((each) => !ABOUT_DESTINATION.test(each)), text: summary };
+          return {
+            ...point,
+            warnings: warnings.filter((each) => !ABOUT_DESTINATION.test(each)),
+            text: summary,
+          };
         },
         (error: unknown) => toRefusal(error, followOffer),
       );
@@ -205,16 +218,15 @@ await describeWith(
       RestoreRun: {
         plan: planWithRun,
         // A RestoreRun always bumps the revision, and has a line of its own about the users.
-        adjust: ({ bumpRevision, warnings, notes, ...expected }) =>
-          ({
-            ...expected,
-            bumpRevision: bumpRevision || BUMP,
-            warnings: warnings.filter((each) => each !== NOT_BUMPED && each !== USERS_RETURN),
-            notes: [
-              ...notes.filter((each) => each !== KEYS_ONLY),
-              `authentication is ${warnings.includes(USERS_RETURN) ? 'on' : 'off'}`,
-            ],
-          }),
+        adjust: ({ bumpRevision, warnings, notes, ...expected }) => ({
+          ...expected,
+          bumpRevision: bumpRevision || BUMP,
+          warnings: warnings.filter((each) => each !== NOT_BUMPED && each !== USERS_RETURN),
+          notes: [
+            ...notes.filter((each) => each !== KEYS_ONLY),
+            `authentication is ${warnings.includes(USERS_RETURN) ? 'on' : 'off'}`,
+          ],
+        }),
       },
     };
 
@@ -247,7 +259,8 @@ await describeWith(
         const { request, expected: inTable } = scenarios.get(name)!;
         const containing = (text: string): unknown => expect.stringContaining(text);
         let shown = await plan(request);
-        if ('code' in inTable) expect(shown).toMatchObject({ code: inTable.code, message: containing(inTable.message) });
+        if ('code' in inTable)
+          expect(shown).toMatchObject({ code: inTable.code, message: containing(inTable.message) });
         const planInTable = 'code' in inTable ? inTable.offered : inTable;
         if (planInTable !== undefined) {
           if ('code' in inTable && 'followOffer' in shown) shown = await shown.followOffer();

@@ -30,7 +30,7 @@ describe.each([
   });
 
   it(
-    'give only right answers, earlier states with a warning, and true refusals',
+    'give only the answers that the rules allow',
     async () => {
       const output = await runSimulation([
         ...storeOptions,

@@ -202,6 +202,10 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
     const query = { cluster: 'sold', revision: 3 };
     expect((await call(api, 'readRestorePlan', 200, plan(query))).body.snapshot).toBe(ids.sold);
     await call(api, 'readRestorePlan', 404, plan(query, 'latest', 'red-operator'));
-    await call(api, 'createTicket', 404, { key: 'red-operator', params: { snapshot: 'latest' }, body: query });
+    await call(api, 'createTicket', 404, {
+      key: 'red-operator',
+      params: { snapshot: 'latest' },
+      body: query,
+    });
   });
 });

@@ -10,6 +10,8 @@ type RestoreRunErrorCode =
   | 'restore-run.unsupported'
   /** The run needs a choice of which etcd users to keep, or cannot follow the given choice. */
   | 'restore-run.authentication'
+  /** The API servers lack a key with which the backup's Secrets are encrypted. */
+  | 'restore-run.unreadable-secrets'
   /** The RestoreRun was deleted before it had finished. */
   | 'restore-run.cancelled'
   /** A step did not finish in time. */

@@ -220,6 +220,9 @@ spec:
                         - Current
                         - Snapshot
                         - None
+                    acceptUnreadableSecrets:
+                      type: boolean
+                      description: Restores the data although the API servers lack one of its encryption keys.
                     dataDir:
                       type: string
                       description: The --data-dir of etcd, if the pod template does not show it. `$(POD_NAME)` is replaced.

@@ -63,7 +63,7 @@ export function describeLostQuorum(
     });
   }
 
-  /** Plans a restore of `latest`, writes the key `/alpha/NAME`, and plans a restore of `now`. */
+  /** Plans a restore of `latest`, writes the key `/alpha/NAME`, and plans it again. */
   async function expectBackupsOfServedData(name: string): Promise<void> {
     const expectServedRevision = async (run: string, from: object): Promise<void> => {
       const { plan, message } = await runs.plan(run, from, { statefulSet: 'etcd' });
@@ -72,7 +72,7 @@ export function describeLostQuorum(
     await expectServedRevision(`latest-${name}`, {});
     await shape.etcdctl(`put /alpha/${name} x`);
     await waitForChangeLog();
-    await expectServedRevision(`now-${name}`, { time: 'now' });
+    await expectServedRevision(`later-${name}`, {});
   }
 
   /** Overwrites both meta pages of a member's database while its process is frozen, and then kills that process. */
@@ -209,7 +209,7 @@ export function describeLostQuorum(
       await runs.plan('empty-now', { time: 'now' }, into),
     ];
     for (const { message } of refusals) expect(message).toContain('etcd lost its data');
-    const [, snapshot] = /the snapshot (\S+) with the time "now"/.exec(refusals[0]!.message)!;
+    const [, snapshot] = /from\.snapshot: (\S+) and from\.time: now/.exec(refusals[0]!.message)!;
     expect(await runs.restore('after-the-loss', { snapshot, time: 'now' })).toMatchObject(RESTORED);
     expect(await listKeys()).toEqual(keys);
     await expect(readAs('alpha', '/beta/second')).rejects.toThrow('permission denied');

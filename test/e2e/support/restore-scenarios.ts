@@ -77,7 +77,11 @@ export const KEYS_ONLY = 'users, roles, alarms and attached files are those of t
 export const LATER_USER_SCENARIO = 'a revision from before a user was added';
 const EARLIER_USERS = 'users and roles are restored from snapshot';
 const LATER_ROLE = 'after the restore point. Check them for later changes: role "later"';
-const CONTRADICTED = { proof: 'mismatch', proofReason: 'two members differ', hashKV: [] } satisfies Partial<SnapshotSummary>;
+const CONTRADICTED = {
+  proof: 'mismatch',
+  proofReason: 'two members differ',
+  hashKV: [],
+} satisfies Partial<SnapshotSummary>;
 const KUBERNETES_KEY = '/registry/configmaps/default/a';
 
 /** The scenarios share one etcd, which holds Kubernetes keys from the second one on. */
@@ -113,12 +117,16 @@ const SCENARIOS = {
     await put();
     await follow();
     const { storage } = cluster.store;
-    const lostObjects = await Array.fromAsync(storage.list(changeLogObjectName(cluster.id, '')));
+    const lostNames: string[] = [];
+    for await (const { name } of storage.list(changeLogObjectName(cluster.id, ''))) lostNames.push(name);
     await put();
     await follow();
-    for (const { name } of lostObjects) await storage.delete(name);
+    for (const name of lostNames) await storage.delete(name);
     const message = `the writes after revision ${revision} cannot be restored`;
-    return { request: { time: 'now' }, expected: { code: 'moment.doubtful', message, offered: { revision } } };
+    return {
+      request: { time: 'now' },
+      expected: { code: 'moment.doubtful', message, offered: { revision } },
+    };
   },
   'an earlier revision, with a lease that has ended since': async ({ client, put, backUp, follow }) => {
     await backUp();
@@ -155,7 +163,9 @@ const SCENARIOS = {
     const { id } = await backUp();
     await storeChangedCopy(cluster, id, CONTRADICTED);
     await cluster.store.storage.delete(snapshotRecordName(cluster.id, id));
-    return { expected: { code: 'moment.doubtful', message: CONTRADICTED.proofReason, offered: { revision } } };
+    return {
+      expected: { code: 'moment.doubtful', message: CONTRADICTED.proofReason, offered: { revision } },
+    };
   },
   'only a snapshot that the members contradicted': async ({ cluster, backUp }) => {
     const { id, revision } = await backUp();
@@ -176,7 +186,11 @@ const SCENARIOS = {
     const old = await backUp();
     await put();
     const { revision } = await backUp();
-    await storeChangedCopy(cluster, old.id, { source: 'file', proof: 'unproven', etcd: { members: [], alarms: [] } });
+    await storeChangedCopy(cluster, old.id, {
+      source: 'file',
+      proof: 'unproven',
+      etcd: { members: [], alarms: [] },
+    });
     return { expected: { revision, warnings: ['nothing shows that it has newer writes'] } };
   },
   'an open mass deletion': async ({ client, put, backUp }) => {
@@ -276,7 +290,9 @@ export async function arrangeScenarios(
       arranged.set(title, {
         request: { cluster: name, snapshot: 'latest', ...request },
         expected:
-          'code' in expected ? { ...expected, offered: expected.offered && withDefaults(expected.offered) } : withDefaults(expected),
+          'code' in expected
+            ? { ...expected, offered: expected.offered && withDefaults(expected.offered) }
+            : withDefaults(expected),
       });
     }
     return arranged;
@@ -291,7 +307,12 @@ function withDefaults(plan: PartialPlan): ExpectedPlan {
 }
 
 /** Stores one write in the change log, with a hash that does not match it. */
-async function contradictChangeLog({ cluster, put, backUp, follow }: Stage): Promise<{ base: SnapshotSummary; revision: number }> {
+async function contradictChangeLog({
+  cluster,
+  put,
+  backUp,
+  follow,
+}: Stage): Promise<{ base: SnapshotSummary; revision: number }> {
   const base = await backUp();
   const { etcd, compactRevision } = base;
   const revision = await put();
@@ -299,7 +320,14 @@ async function contradictChangeLog({ cluster, put, backUp, follow }: Stage): Pro
   const hashes = [{ revision, compactRevision, hash: 1, members: ['m1'] }];
   await putSegment(
     cluster,
-    { etcdCluster: etcd.clusterId!, timeline: etcd.timeline, after: revision, to: revision, times: [], hashes },
+    {
+      etcdCluster: etcd.clusterId!,
+      timeline: etcd.timeline,
+      after: revision,
+      to: revision,
+      times: [],
+      hashes,
+    },
     { bytes: Buffer.of(), lengths: new Uint32Array(), tombstones: new Uint8Array() },
     new Date(),
   );

@@ -58,7 +58,11 @@ export async function restore(
     };
   } catch (error) {
     if (!isKlosetError(error)) return { code: 'crash', refusal: String((error as Error).stack) };
-    return { code: error.code, refusal: `${error.message} (${error.advice ?? 'no advice'})`, offered: findOfferedPoint(error) };
+    return {
+      code: error.code,
+      refusal: `${error.message} (${error.advice ?? 'no advice'})`,
+      offered: findOfferedPoint(error),
+    };
   }
 }
 

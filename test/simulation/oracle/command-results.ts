@@ -1,5 +1,11 @@
 /* Checks the promises of the maintenance commands. A command is judged only if nothing else has changed the store meanwhile, except a follower. */
-import { type CheckResult, judgeBackup, listSnapshots, parseIdTime, type SnapshotSummary } from '@etcd-kloset/kloset';
+import {
+  type CheckResult,
+  judgeBackup,
+  listSnapshots,
+  parseIdTime,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import { HostProcess } from '../model/host-process.ts';
 import { scheduler } from '../runtime/scheduler.ts';
 import { type SimulatedStore, type World } from '../world.ts';
@@ -32,7 +38,8 @@ export function expectRightVerdict(world: World, summary: SnapshotSummary): void
   if (failure === undefined) {
     if (!isCoveredByHash(facts, world.inventory.pieces.get(id)!.state))
       world.report('a backup succeeds without a hash', id);
-    if (facts.openDataLoss?.id === id && !facts.hasForeignBackup) world.report('a backup succeeds after a data loss', id);
+    if (facts.openDataLoss?.id === id && !facts.hasForeignBackup)
+      world.report('a backup succeeds after a data loss', id);
   } else if (
     failure.code === 'backup.mismatch' ||
     (failure.code === 'backup.after-data-loss' && !facts.hasApparentDataLoss && !facts.hasForeignBackup)

@@ -89,7 +89,11 @@ export function* judgeAnswer(
       yield `${kind} does not name the data loss`;
     else if (expected.mustAnswer && !isExcused(facts, answer, kind))
       yield `${kind} refuses an intact restore point`;
-    if (kind === 'latest' && /^(moment|snapshot)\.(ambiguous|doubtful)/.test(answer.code) && answer.offered === undefined)
+    if (
+      kind === 'latest' &&
+      /^(moment|snapshot)\.(ambiguous|doubtful)/.test(answer.code) &&
+      answer.offered === undefined
+    )
       yield 'a refusal of latest offers nothing';
     return;
   }
@@ -115,8 +119,7 @@ export function* judgeAnswer(
   else if (!states.some(expected.isEarlier)) yield `${kind} restores a later state`;
   else if (kind === '--revision' && !warnings.some((each) => FROM_OTHER_HISTORY.test(each)))
     yield `${kind} restores an undone state, and no warning says so`;
-  else if (expected.isTooEarly === true)
-    yield `${kind} leaves out intact writes`;
+  else if (expected.isTooEarly === true) yield `${kind} leaves out intact writes`;
 }
 
 /** Whether a warning names an imported file as the source, and that file holds the restored state. No import excuses a wrong time. */
@@ -144,11 +147,16 @@ function isAnnouncedImport(
 }
 
 /** Yields the rules that the point violates which a refusal has offered. */
-export function* judgeOffer(facts: StoreFacts, refusal: Refused, answer: Restored | Refused): Generator<string> {
+export function* judgeOffer(
+  facts: StoreFacts,
+  refusal: Refused,
+  answer: Restored | Refused,
+): Generator<string> {
   if ('refusal' in answer) {
     // A data loss can coincide with damage, whose own refusal then offers the last state before it.
     const isNextOffer = refusal.code === 'snapshot.ambiguous' && answer.offered !== undefined;
-    if (!isNextOffer && !facts.hasUncheckedDamage(SNAPSHOT_OBJECTS)) yield 'an offered restore point is refused';
+    if (!isNextOffer && !facts.hasUncheckedDamage(SNAPSHOT_OBJECTS))
+      yield 'an offered restore point is refused';
     return;
   }
   yield* judgeData(facts, answer);
@@ -173,7 +181,7 @@ export function isCoveredByHash({ world: { etcd, otherEtcd } }: StoreFacts, stat
 function isExcused(facts: StoreFacts, { code, refusal }: Refused, kind: string): boolean {
   if (/may refer to two clusters|lost its data/.test(refusal)) return kind !== '--time';
   if (/imported file without any keys/.test(refusal) && kind === 'latest') return true;
-  // A follower that was reverted with etcd cannot date its writes, so the store cannot order the two histories. See ../README.md.
+  // A follower that was reverted with etcd cannot date its writes, so the store cannot order the two histories.
   if (/clock had stopped/.test(refusal)) return facts.hasRollback;
   // The product cannot see how far a damaged object reached.
   if (code === 'moment.doubtful') return facts.pieces.some(({ isIntact }) => !isIntact);

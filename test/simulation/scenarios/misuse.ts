@@ -130,9 +130,7 @@ async function runMisuse(script: Script, misuse: Misuse): Promise<void> {
   await installation.maintainWithoutFailure();
   await installation.expectNoAlarm();
   await script.expectListed(installation.snapshots);
-  await script.expectRestorable('the newest write', [
-    { ...installation.writes.at(-1)!, question: {} },
-  ]);
+  await script.expectRestorable('the newest write', [{ ...installation.writes.at(-1)!, question: {} }]);
 }
 
 async function forgetHistory({ script, cluster, snapshotIds }: Host): Promise<void> {

@@ -177,7 +177,9 @@ export const problemSchema = z
     restorePoint: z
       .object({ snapshot: z.string(), revision: z.number().optional(), time: z.literal('now').optional() })
       .optional()
-      .meta({ description: 'If `latest` is refused: the older or doubtful state that a request can name instead.' }),
+      .meta({
+        description: 'If `latest` is refused: the older or doubtful state that a request can name instead.',
+      }),
     instance: z.string().meta({ description: 'The request id, which also appears in the API log.' }),
     errors: z
       .array(z.object({ at: z.string(), message: z.string() }))

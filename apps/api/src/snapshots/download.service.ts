@@ -44,7 +44,8 @@ export class DownloadService {
   async sendSnapshotFile(
     caller: Principal,
     snapshot: string,
-    query: InputOf<typeof routes.downloadSnapshot>['query'] & Pick<SendSnapshotOptions, 'transform' | 'isLatest'>,
+    query: InputOf<typeof routes.downloadSnapshot>['query'] &
+      Pick<SendSnapshotOptions, 'transform' | 'isLatest'>,
     request: Request,
     response: Response,
   ): Promise<void> {

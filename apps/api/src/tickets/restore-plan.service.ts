@@ -28,7 +28,12 @@ export class RestorePlanService {
   ): Promise<routes.RestorePlanView> {
     const { cluster, store } = await this.access.findAccessibleSnapshot(caller, reference, query);
     const restorePointQuery = { ...query, cluster, store, snapshot: reference };
-    const restorePoint = await this.restorePoints.selectForRestore(withoutClusterLimit(caller), restorePointQuery, {}, signal);
+    const restorePoint = await this.restorePoints.selectForRestore(
+      withoutClusterLimit(caller),
+      restorePointQuery,
+      {},
+      signal,
+    );
     const { base: baseSnapshot } = restorePoint;
     // Check access to the base snapshot too, because a time may resolve to an older snapshot with different labels.
     const foundSnapshot = await this.access.findAccessibleSnapshot(caller, baseSnapshot.summary.id, {
@@ -94,6 +99,10 @@ export class RestorePlanService {
         writtenAt: restorePlan.time?.toISOString(),
         verification: restorePlan.verification.status,
         newerChanges: newerWrite && { revision: newerWrite.revision, time: newerWrite.time.toISOString() },
+        encryptionKeys: baseSnapshot.summary.kubernetes?.encrypted.map(({ provider, key }) => ({
+          provider,
+          name: key,
+        })),
         bytes: snapshotStreamForSize.size,
         bumpRevision: restorePlan.bumpRevision,
         warnings: [

@@ -51,7 +51,14 @@ export class TicketsService {
   async issue(
     caller: Principal,
     reference: string,
-    { revision: requestedRevision, prefix, purpose, approvedBy, usersFrom, ...scope }: InputOf<typeof createTicket>['body'],
+    {
+      revision: requestedRevision,
+      prefix,
+      purpose,
+      approvedBy,
+      usersFrom,
+      ...scope
+    }: InputOf<typeof createTicket>['body'],
   ): Promise<TicketView> {
     const { cluster, store, id } = await this.access.findAccessibleSnapshot(caller, reference, scope);
     const isLatest = reference === LATEST;
@@ -83,7 +90,10 @@ export class TicketsService {
     noteAccess({ revision, details: { ticket: detail } });
     const expiresAt = Date.now() + TICKET_LIFETIME_MINUTES * 60_000;
     return {
-      ticket: await this.#ticketCipher.encrypt({ ...ticketClaims, users: usersSource, detail, isLatest }, expiresAt),
+      ticket: await this.#ticketCipher.encrypt(
+        { ...ticketClaims, users: usersSource, detail, isLatest },
+        expiresAt,
+      ),
       expiresAt: new Date(expiresAt).toISOString(),
     };
   }

@@ -142,7 +142,7 @@ export const recoverOptions = {
     ),
   }),
   ...withHelpGroup('Options for the final checks, and for --check', {
-    requireChecks: flagOption('exit with 1 if a check fails (default: with --ssh and --check)'),
+    requireChecks: flagOption('exit with 1 if a check fails (default: yes)'),
     checkTimeout: valueOption('TIME', 'how long to wait for the checks to pass (default: 5m)', duration),
   }),
   ...withHelpGroup('Options that override what is detected on a host', {

@@ -77,6 +77,10 @@ export interface PodSpec {
   readonly volumes?: readonly {
     readonly name?: string;
     readonly persistentVolumeClaim?: { readonly claimName: string };
+    readonly secret?: {
+      readonly secretName?: string;
+      readonly items?: readonly { readonly key: string; readonly path: string }[];
+    };
   }[];
   readonly securityContext?: SecurityContext;
   readonly nodeSelector?: Labels;

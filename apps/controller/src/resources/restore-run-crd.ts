@@ -126,6 +126,10 @@ function buildRestoreSpecSchema(): Schema {
         ),
         enum: ['Current', 'Snapshot', 'None'],
       },
+      acceptUnreadableSecrets: {
+        type: 'boolean',
+        description: 'Restores the data although the API servers lack one of its encryption keys.',
+      },
       dataDir: {
         ...stringSchema(
           'The --data-dir of etcd, if the pod template does not show it. `$(POD_NAME)` is replaced.',

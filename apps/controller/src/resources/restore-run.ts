@@ -40,6 +40,7 @@ export interface RestoreSpec {
     readonly dataDir?: string;
     readonly peerUrl?: string;
     readonly users?: 'Current' | 'Snapshot' | 'None';
+    readonly acceptUnreadableSecrets?: boolean;
   };
   readonly stepTimeoutSeconds: number;
 }

@@ -4,7 +4,7 @@
  */
 
 export { decodeObject, type KubernetesObject, readObjectType } from './decode/decode-object.ts';
-export { findEncryptionConfigs } from './encrypted/encryption-config.ts';
+export { findEncryptionConfigs, parseEncryptionKeys } from './encrypted/encryption-config.ts';
 export { createSecretReadCheck, type SecretReadProblem } from './encrypted/secret-read-check.ts';
 export { createDecryptor, type ValueDecryptor } from './encrypted/value-decryptor.ts';
 export {

@@ -1,5 +1,14 @@
 /* Keeps the data of a corrupt or cut-off member out of `latest`. */
-import { type Cluster, compareByObservationTime, getLastRevision, isContradicted, isSegment, planReplay, type SnapshotSummary, type Timeline } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  compareByObservationTime,
+  getLastRevision,
+  isContradicted,
+  isSegment,
+  planReplay,
+  type SnapshotSummary,
+  type Timeline,
+} from '@etcd-kloset/kloset';
 import { getRevisionRange } from '@etcd-kloset/restore';
 import { type OpenedSnapshot, type Verification } from '@etcd-kloset/snapshot-io';
 import { listSnapshotsAndSegments } from './current-timeline.ts';
@@ -17,7 +26,10 @@ export function findDoubtfulSnapshotIds(timeline: Timeline): Set<string> {
   let highestRevision = 0;
   for (const piece of listSnapshotsAndSegments(timeline).sort(compareByObservationTime)) {
     const revision = getLastRevision(piece);
-    if (!isSegment(piece) && (isContradicted(piece) || (piece.proof !== 'proven' && revision < highestRevision)))
+    if (
+      !isSegment(piece) &&
+      (isContradicted(piece) || (piece.proof !== 'proven' && revision < highestRevision))
+    )
       ids.add(piece.id);
     else highestRevision = Math.max(highestRevision, revision);
   }

@@ -221,7 +221,10 @@ describe('a snapshot of a member that was cut off', () => {
 
   it('does not hide a change log that had ended long before it', async () => {
     await prod.follow(10, [10, 20, 30]);
-    for (const [name, second] of [['B', 40_000], ['C', 80_000]] as const) {
+    for (const [name, second] of [
+      ['B', 40_000],
+      ['C', 80_000],
+    ] as const) {
       await prod.backUp(name, 11, second, { proof: 'unproven', etcd: { linkedRevision: 11 } });
       expect((await resolveNow())[0]).toBe('A 13');
     }
@@ -285,7 +288,11 @@ describe('a snapshot whose members disagreed', () => {
 describe('the data of an undone recovery', () => {
   const undo = async (second: number): Promise<void> => {
     prod.clock.now = at(second);
-    await appendJournalEntry(prod.cluster, ACCESS_ENTRY, { action: 'recover', detail: 'undo', undoneEtcdCluster: 'c2' });
+    await appendJournalEntry(prod.cluster, ACCESS_ENTRY, {
+      action: 'recover',
+      detail: 'undo',
+      undoneEtcdCluster: 'c2',
+    });
   };
   const recovered = { etcd: { clusterId: 'c2', timeline: 2 } };
 

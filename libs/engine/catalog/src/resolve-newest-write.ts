@@ -59,7 +59,10 @@ export async function resolveNewestRestorePoint(
   const undoneIds = await findUndoneEtcdClusters(namedSnapshot);
   const listIntactSnapshots = async () => (await readSnapshotCatalog(cluster)).intactSnapshots;
   const readWholeHistory = async (): Promise<StoredHistory> =>
-    withoutEtcdClusters(await readTimelinesAndAllSegments(cluster, await listIntactSnapshots(), signal), undoneIds);
+    withoutEtcdClusters(
+      await readTimelinesAndAllSegments(cluster, await listIntactSnapshots(), signal),
+      undoneIds,
+    );
   let history =
     undoneIds.size > 0
       ? await readWholeHistory()
@@ -130,7 +133,9 @@ export async function resolveNewestRestorePoint(
         )));
   return toRestorePoint(end, omission, [
     ...(undoneIds.size > 0
-      ? [`the latest snapshot, ${summary.id}, is not used, because the recovery that created its data was undone`]
+      ? [
+          `the latest snapshot, ${summary.id}, is not used, because the recovery that created its data was undone`,
+        ]
       : listTimelineWarnings(history, timeline, summary)),
     ...listNewestWriteWarnings(history, timeline, end),
   ]);

@@ -87,8 +87,8 @@ export async function findDataLoss(
       `etcd lost its data: ${name} was at revision ${reachedRevision} at ${lastWriteTime.toISOString()}, ` +
       `and had started again without that data by ${firstBackupAfterLoss.time}`,
     advice:
-      `To recover the last write before the loss, run \`${recoverCommand}\` with your other options. The same snapshot and --time now also work ` +
-      `with the other commands. If ${name} was rebuilt on purpose, run \`etcd-kloset confirm\`, and take a backup.`,
+      `To recover the last write before the loss, run \`${recoverCommand}\` with your other options. ` +
+      `If ${name} was rebuilt on purpose, run \`etcd-kloset confirm\`, and take a backup.`,
   };
 }
 

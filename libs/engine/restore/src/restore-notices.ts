@@ -1,9 +1,5 @@
 import { describeLoss } from '@etcd-kloset/kloset';
-import {
-  type KeyRowVisitor,
-  type OpenedSnapshot,
-  type Verification,
-} from '@etcd-kloset/snapshot-io';
+import { type KeyRowVisitor, type OpenedSnapshot, type Verification } from '@etcd-kloset/snapshot-io';
 import { type GuessedLease } from './lease-rows.ts';
 import { type StoredAlarm, type StoredState } from './data-dir/read-members-and-alarms.ts';
 

@@ -40,7 +40,9 @@ function listBaseCandidates({ snapshots, timelines = [] }: History): HistorySnap
  */
 export function findWindowBase(history: History, startMs: number): HistorySnapshot | undefined {
   const { damagedIds } = history;
-  const earlier = listBaseCandidates(history).filter((each) => each.state === 'listed' && +each.time <= startMs);
+  const earlier = listBaseCandidates(history).filter(
+    (each) => each.state === 'listed' && +each.time <= startMs,
+  );
   return (
     earlier.findLast(({ id, summary }) => summary?.lastUnambiguousId === undefined && !damagedIds.has(id)) ??
     earlier[0]

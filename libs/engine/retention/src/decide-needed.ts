@@ -227,13 +227,20 @@ export function* listAlwaysKept({
 }
 
 /** If the newest snapshot is an imported file, or comes from a corrupt or cut-off member, `latest` restores an earlier one. */
-function findBaseOfLatest(listed: readonly HistorySnapshot[], latestId: string | undefined): string | undefined {
-  const backups = listed.filter(isUsable).flatMap(({ summary }) => (summary?.source === 'cluster' ? summary : []));
+function findBaseOfLatest(
+  listed: readonly HistorySnapshot[],
+  latestId: string | undefined,
+): string | undefined {
+  const backups = listed
+    .filter(isUsable)
+    .flatMap(({ summary }) => (summary?.source === 'cluster' ? summary : []));
   const newest = backups.find(({ id }) => id === latestId) ?? backups.at(-1);
   if (newest === undefined || newest.proof === 'proven') return newest?.id;
   const { clusterId, timeline } = newest.etcd;
   return backups
-    .filter((each) => each.etcd.clusterId === clusterId && each.etcd.timeline === timeline && !isContradicted(each))
+    .filter(
+      (each) => each.etcd.clusterId === clusterId && each.etcd.timeline === timeline && !isContradicted(each),
+    )
     .sort((a, b) => a.revision - b.revision)
     .at(-1)?.id;
 }

@@ -108,7 +108,10 @@ async function readAccesses(
         const opening = group.find(({ body }) => body.action === 'read');
         return group.length === 1 ? group : group.filter((entry) => entry !== opening);
       })
-      .map(({ body: { deletedUids: _, session: __, undoneEtcdCluster: ___, ...body }, ...entry }) => ({ ...entry, body })),
+      .map(({ body: { deletedUids: _, session: __, undoneEtcdCluster: ___, ...body }, ...entry }) => ({
+        ...entry,
+        body,
+      })),
   };
 }
 

@@ -7468,6 +7468,11 @@ export interface components {
        * @example prod-1
        */
       cluster: string;
+      /** @description The keys with which Kubernetes has encrypted values of the base snapshot. */
+      encryptionKeys?: {
+        name: string;
+        provider: string;
+      }[];
       /** @description The labels of the base snapshot. */
       labels: {
         [key: string]: string;

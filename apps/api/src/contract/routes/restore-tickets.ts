@@ -79,6 +79,10 @@ const restorePlanSchema = z
     newerChanges: z.object({ revision, time }).optional().meta({
       description: 'The newest stored write, if the restore leaves it out.',
     }),
+    encryptionKeys: z
+      .array(z.object({ provider: z.string(), name: z.string() }))
+      .optional()
+      .meta({ description: 'The keys with which Kubernetes has encrypted values of the base snapshot.' }),
     bytes: z.number().meta({ description: 'The size of the snapshot file.' }),
     bumpRevision: z.number().meta({
       description: 'The revision bump that lifts the restored cluster above every known revision.',
@@ -147,7 +151,11 @@ export const createTicket = defineRoute({
     schema: z
       .strictObject({
         ...snapshotScope,
-        revision: revision.optional().meta({ description: 'Default: the snapshot’s last revision, or for `latest` the newest stored write.' }),
+        revision: revision
+          .optional()
+          .meta({
+            description: 'Default: the snapshot’s last revision, or for `latest` the newest stored write.',
+          }),
         prefix,
         usersFrom: usersFrom.meta({
           description:

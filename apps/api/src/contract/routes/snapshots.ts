@@ -302,8 +302,7 @@ export const downloadSnapshot = defineRoute({
         'The revision to restore, from the snapshot or the change log after it. Users, roles and alarms have no history and come from the snapshot. A lease that has expired since is recreated for an hour. Default: the snapshot’s last revision, or for `latest` the newest stored write.',
     }),
     time: optionalTimeSchema().meta({
-      description:
-        'The point in time to restore, instead of `revision`.',
+      description: 'The point in time to restore, instead of `revision`.',
     }),
     prefix: prefixFields.prefix.meta({
       description:

@@ -27,6 +27,7 @@ import { type RestoreEnvironment } from '../restore-environment.ts';
 import { notAllowedFailure, unsupportedFailure } from '../../restore-failure.ts';
 import { START_REVISION } from '../steps/volume-steps.ts';
 import { formatTruncatedList, dryRunPauseAndScaleDown } from '../steps/workload-steps.ts';
+import { requireEncryptionKeys } from './encryption-keys.ts';
 import { chooseJobPodSettings } from './job-pod.ts';
 import { formatPlan } from './format-plan.ts';
 import { getUsersMode, requireUsersModeAccepted } from '../choose-users.ts';
@@ -76,11 +77,16 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
     labels: _labels,
     authentication: _authentication,
     newerChanges: _newerChanges,
+    encryptionKeys: _encryptionKeys,
     ...resolvedPoint
   } = apiPlan;
   requireAllowedStore(resolvedPoint.store, allowedStoreNames);
   const inheritanceWarnings = await requireOwnedOrInheritedSnapshot(environment, run, namespaceRule, apiPlan);
   const authenticationPlan = isTenantRestore ? undefined : requireUsersModeAccepted(apiPlan);
+  // A backup does not say which tenant of a shared etcd uses which key.
+  const encryptionWarnings = isTenantRestore
+    ? []
+    : await requireEncryptionKeys(environment.kube, run, destination.clients, apiPlan);
   const point: RestorePoint = {
     ...resolvedPoint,
     writtenAt: earlierPlan?.point.writtenAt ?? resolvedPoint.writtenAt,
@@ -98,6 +104,7 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
         ...(earlierPlan?.id === id ? earlierPlan.warnings : []),
         ...inheritanceWarnings,
         ...warnings,
+        ...encryptionWarnings,
         ...(authenticationPlan?.warnings ?? []),
         ...listNewerTenantWarnings(inspectedDestination, point),
         ...inspectedDestination.warnings,

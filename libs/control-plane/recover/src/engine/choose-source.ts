@@ -116,7 +116,8 @@ async function askForOffer(
   ask: NonNullable<SourceChoice['ask']>,
   offers: readonly Offer[],
 ): Promise<RecoverySource> {
-  return offers[Number((await askForChoice(ask, 'Recover from (1 or 2) [1]: ', ['1', '2'])) ?? 1) - 1]!.source;
+  return offers[Number((await askForChoice(ask, 'Recover from (1 or 2) [1]: ', ['1', '2'])) ?? 1) - 1]!
+    .source;
 }
 
 function describeDataLoss(

@@ -40,7 +40,8 @@ export async function findLastBackup(
         revision: summary.revision,
         newestWrite: revision === undefined ? undefined : { revision, time: at?.written },
         // A follower can store the last writes a minute after etcd has failed, so the end of the timeline is named.
-        point: revision === undefined || at === undefined ? { snapshot, revision } : { snapshot, time: 'now' },
+        point:
+          revision === undefined || at === undefined ? { snapshot, revision } : { snapshot, time: 'now' },
         isLatest: reference === 'latest',
       };
     } catch (error) {
@@ -124,7 +125,10 @@ export async function reportDiagnosis(
     })),
     blankVoters: otherVoters.flatMap(({ name, isBlank }) => (isBlank ? name : [])),
     otherVoters: otherVoters.filter(({ isBlank }) => !isBlank),
-    backup: backup && { ...backup, command: suggestRecoveryOfLastBackup(session, backup, serving !== undefined) },
+    backup: backup && {
+      ...backup,
+      command: suggestRecoveryOfLastBackup(session, backup, serving !== undefined),
+    },
     intrusion,
     isAsOf: session.storeOptions.asOf !== undefined,
     fromMemberCommand: suggestRecoveryFromMember(session, cluster),

@@ -30,7 +30,13 @@ import {
   suggestRecoverForSameHosts,
   suggestRecoverCommandForPoint,
 } from './commands.ts';
-import { findLastBackup, type LastBackup, reportDiagnosis, requireConsentToNeedlessRecovery, suggestRecoveryOfLastBackup } from './diagnose-hosts.ts';
+import {
+  findLastBackup,
+  type LastBackup,
+  reportDiagnosis,
+  requireConsentToNeedlessRecovery,
+  suggestRecoveryOfLastBackup,
+} from './diagnose-hosts.ts';
 import { isKubernetesHost, type Hosts } from './hosts.ts';
 import { chooseHostWithNewestData, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
 import { readKubernetesData } from './kubernetes-data.ts';
@@ -70,11 +76,12 @@ export async function planRecovery(
   const { snapshot, givenPlan, attachedFiles } = request;
   const { unreachable } = connectedHosts;
   const backup =
-    givenPlan === undefined && snapshot !== undefined ? await findLastBackup(session, snapshot.summary.cluster) : undefined;
+    givenPlan === undefined && snapshot !== undefined
+      ? await findLastBackup(session, snapshot.summary.cluster)
+      : undefined;
   const hosts = await inspectMembers(session, connectedHosts.hosts, snapshot, attachedFiles);
   const isOtherCluster =
-    snapshot !== undefined &&
-    (await isBackupOfAnotherCluster(session, hosts, snapshot, attachedFiles));
+    snapshot !== undefined && (await isBackupOfAnotherCluster(session, hosts, snapshot, attachedFiles));
   // Another cluster's snapshot says nothing about the members or the lost data of the cluster that is being recovered.
   const sameClusterSnapshot = isOtherCluster ? undefined : snapshot;
   const hostWithNewestData = chooseHostWithNewestData(hosts, sameClusterSnapshot?.summary);
@@ -289,7 +296,10 @@ function chooseSource(
     silentMembers: isLocal && options.dropOtherMembers !== true ? unresponsiveVoterNames.sort() : [],
     commands: {
       member: suggestRecoveryFromMember(session, point?.snapshot.summary.cluster),
-      snapshot: backup === undefined ? '' : suggestRecoveryOfLastBackup(session, backup, state.cluster?.quorum === true),
+      snapshot:
+        backup === undefined
+          ? ''
+          : suggestRecoveryOfLastBackup(session, backup, state.cluster?.quorum === true),
     },
     ask: options.yes === true ? undefined : ask,
     explain: report.explain,

@@ -122,7 +122,11 @@ async function beginRecovery(session: Session, connected: Hosts): Promise<0 | 1>
   const source = await openRecoverySource(session, connected.hosts).catch(async (error: unknown) => {
     // A member may have the writes that the store has lost, so the operator needs the diagnosis too.
     if (isKlosetError(error) && error.code === 'moment.doubtful')
-      await reportDiagnosisOnly(session, connected.hosts, await findLastBackup(session, session.options.cluster));
+      await reportDiagnosisOnly(
+        session,
+        connected.hosts,
+        await findLastBackup(session, session.options.cluster),
+      );
     throw error;
   });
   const needsReplacementHostSetup = session.isLocal && firstHost.member === undefined;

@@ -31,7 +31,13 @@ import {
   formatManagedPrograms,
 } from './participants.ts';
 import { confirmPlan, formatPhases, type Phase, runPhases, formatNumberedList } from './phases.ts';
-import { planUndo, listUndoWarnings, mayHaveServedRecoveredData, type Undo, describeUndoLeases } from './plan-undo.ts';
+import {
+  planUndo,
+  listUndoWarnings,
+  mayHaveServedRecoveredData,
+  type Undo,
+  describeUndoLeases,
+} from './plan-undo.ts';
 import { recordUndo } from './record-recovery.ts';
 import { restoreDatabaseFileOnHosts } from './restore-on-hosts.ts';
 import { type Session } from './session.ts';
@@ -88,6 +94,7 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
     steps: phases.map(({ description }) => description),
   });
   registerUndoFailureAdvice(session, participants);
+  const wasBumpConfirmed = plannedUndo.undoPlan !== undefined;
   await runPhases(session, phases);
   const startedUnits = await units.finish();
   // Recovered data that was never served has no backups.
@@ -97,7 +104,7 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
 
   // Without a revision bump, the hosts return to their old state, which is probably broken, so the checks run only on request.
   const isBumped = plannedUndo.undoPlan !== undefined;
-  const shouldRunChecks = (isBumped && !isLocal) || options.requireChecks === true;
+  const shouldRunChecks = (wasBumpConfirmed && !isLocal) || options.requireChecks === true;
   const checks = shouldRunChecks
     ? await verifyCluster(session, {
         hosts: participants.map(({ name, operations, journal }) => ({
@@ -143,7 +150,9 @@ export async function undoRecovery(session: Session, { hosts, unreachable }: Hos
         ...warnings.map((warning) => `\nImportant: ${warning}.`),
       ].join('\n'),
   );
-  return reportFailedChecksAndGetExitCode(session, checks);
+  const exitCode = reportFailedChecksAndGetExitCode(session, checks);
+  // The clients miss changes until the operator has acted on the warning.
+  return wasBumpConfirmed && !isBumped ? 1 : exitCode;
 }
 
 async function listUndoPhases(
@@ -215,7 +224,7 @@ async function listUndoPhases(
 
 /**
  * Restores one host's old data, with a revision bump, on every host. An undo must always be possible, so it continues
- * without the bump if that fails.
+ * without the bump if that fails, and exits with 1.
  */
 async function tryRestoreOldDataWithBump(
   session: Session,

@@ -48,9 +48,9 @@ export async function verifyCluster(
   }
 }
 
-/** A failed check gives exit code 1 with `--ssh`, `--check` or `--require-checks`. Other calls exit with 0, as existing scripts expect. */
+/** A failed check gives exit code 1, unless the operator has given `--no-require-checks`. */
 export function reportFailedChecksAndGetExitCode(session: Session, checks: readonly Check[]): 0 | 1 {
-  const { options, report, isLocal } = session;
+  const { options, report } = session;
   const failedCheckNames = checks.filter(hasFailed).map(({ name }) => name);
   if (failedCheckNames.length === 0) return 0;
   const clusterStatusText = failedCheckNames.some((name) => name === 'etcd' || name === 'api-server')
@@ -59,5 +59,5 @@ export function reportFailedChecksAndGetExitCode(session: Session, checks: reado
   report.warn(
     `${clusterStatusText}, and these checks failed: ${formatNameList(failedCheckNames)}. After the remedy, repeat them: ${suggestRecoverForSameHosts(session, { check: true })}`,
   );
-  return (options.requireChecks ?? (!isLocal || options.check === true)) ? 1 : 0;
+  return options.requireChecks === false ? 0 : 1;
 }

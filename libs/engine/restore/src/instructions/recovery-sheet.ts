@@ -173,9 +173,7 @@ function formatRecoverSteps(
 function formatRestoreSteps(options: CommandOptions['restore']): string[] {
   return [
     '2. Stop etcd and its clients. Restore the newest stored write into a new data directory:',
-    ...indent([
-      suggestCommand('restore', ['latest'], { dataDir: RESTORED_DATA_DIR, ...options }),
-    ]),
+    ...indent([suggestCommand('restore', ['latest'], { dataDir: RESTORED_DATA_DIR, ...options })]),
     ...formatHints([
       "The command needs etcdutl of your etcd's version on PATH. etcd's release archive and its image have it.",
       'To return to an earlier state, add --time TIME.',
