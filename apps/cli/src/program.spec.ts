@@ -1,5 +1,4 @@
-import { allCommands, shownCommands } from './commands/all-commands.ts';
-import { toFlagName } from './options/option.ts';
+import { allCommands } from './commands/all-commands.ts';
 import { listBooleanFlags, resolveOptions, normalizeBooleanFlags } from './options/resolve-options.ts';
 import { buildProgram } from './program.ts';
 
