@@ -33,7 +33,7 @@ await describeWith(requirePrograms(), 'the console after a data loss', (programs
     await member.kill();
     await member.removeData();
     await member.start({ extraFlags: ['--initial-cluster', `${member.name}=${member.peerUrl}`] });
-    await backupThroughApi(api(), 'shop');
+    await expect(backupThroughApi(api(), 'shop')).rejects.toThrow('backup.after-data-loss');
     await waitForRecordedIncident('etcd.data-lost');
   });
   afterAll(() => etcd.stop());

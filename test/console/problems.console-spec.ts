@@ -67,7 +67,7 @@ await describeWith(requirePrograms(), 'open problems in the console', (programs)
     try {
       await rebuilt.etcdctl(['put', '/other', 'data']);
       await register('shop-19', { endpoints: rebuilt.endpoints });
-      await backupThroughApi(api(), 'shop-19');
+      await expect(backupThroughApi(api(), 'shop-19')).rejects.toThrow('backup.after-data-loss');
       const page = await install.open();
       await goTo(page, 'clusters/shop-19');
       await page.getByText('Unhealthy', { exact: true }).waitFor();

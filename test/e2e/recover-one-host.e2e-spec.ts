@@ -245,7 +245,7 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
       await rm(path.join(host.root, 'var/lib', disk), { recursive: true });
     host.switchOn();
     await host.put('written', 'after the loss');
-    await backUp();
+    await expect(backUp()).rejects.toThrow('backup.after-data-loss');
 
     expect((await recover('--from-member', '--dry-run', ...cluster)).stderr).toMatch(
       /\(data lost\)[^]*--from-member keeps that loss/,

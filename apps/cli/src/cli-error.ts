@@ -67,7 +67,7 @@ type CliErrorCode =
   | 'write-back.not-begun'
   /** The operator did not confirm the write-back. */
   | 'write-back.not-agreed'
-  /** The backup taken before the first write could not be verified. */
+  /** The backup that the services took before the first write is of another etcd. */
   | 'write-back.no-backup'
   /** `join` runs on a host that is not a control-plane host of a kubeadm cluster with its own etcd. */
   | 'join.unsupported-host'

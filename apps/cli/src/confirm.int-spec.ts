@@ -38,8 +38,8 @@ await describeWith(requireEtcd(), 'confirm', () => {
     return output;
   }
 
-  async function backUp(etcd: EtcdCluster): Promise<string> {
-    const output = await run(0, [
+  async function backUp(etcd: EtcdCluster, code = 0): Promise<string> {
+    const output = await run(code, [
       'backup',
       ...writer,
       '--cluster',
@@ -148,7 +148,7 @@ await describeWith(requireEtcd(), 'confirm', () => {
     const rebuilt = await EtcdCluster.start();
     try {
       await rebuilt.etcdctl(['put', '/other', 'data']);
-      await backUp(rebuilt);
+      await backUp(rebuilt, 3);
       expect(await run(0, ['confirm', ...owner], 'yes')).toContain('take a backup');
       await run(0, ['status', ...writer]);
       await backUp(rebuilt);

@@ -96,7 +96,9 @@ await describeWith(tools, 'drill', ([etcd, { programs }]) => {
       await cluster.etcdctl(['put', 'app/b', '1']);
       await Promise.all(cluster.members.slice(1).map((member) => member.kill()));
       const words = ['backup', ...other, '--cluster', 'mixed', '--endpoints', cluster.endpoints[0]!];
-      ({ snapshot: id } = await program.runAndParseJson<{ snapshot: string }>(words));
+      const { code, stdout } = await program.run([...words, '--json']);
+      expect(code).toBe(3);
+      ({ snapshot: id } = JSON.parse(stdout) as { snapshot: string });
     } finally {
       await cluster.stop();
     }

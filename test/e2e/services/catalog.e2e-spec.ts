@@ -59,7 +59,7 @@ const SCENARIOS: Record<string, Scenario> = {
     async arrange({ name, store }) {
       const other = await BackedUpCluster.start(name, store);
       try {
-        await writeAndBackUp(other);
+        await expect(writeAndBackUp(other)).rejects.toThrow('backup.after-data-loss');
       } finally {
         await other.stop();
       }
@@ -71,7 +71,7 @@ const SCENARIOS: Record<string, Scenario> = {
   'recreated-cluster': {
     async arrange(cluster) {
       await recreate(cluster);
-      await writeAndBackUp(cluster);
+      await expect(writeAndBackUp(cluster)).rejects.toThrow('backup.after-data-loss');
       return undefined;
     },
     problem: ['etcd.data-lost', 'EtcdDataLost'],

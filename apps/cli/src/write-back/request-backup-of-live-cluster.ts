@@ -1,11 +1,12 @@
 import { type ClusterView } from '@etcd-kloset/inspect';
-import { type Cluster, readSummary, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { type Cluster, readSummary, type SnapshotSummary, findNewestSnapshot } from '@etcd-kloset/kloset';
 import type { ApiInvocation } from '../api/api-connection.ts';
 import { CliError } from '../cli-error.ts';
+import { isDoubtfulBackupFailure } from '../output/failure.ts';
 
 /**
  * Asks the services for the backup before a write-back. They read the etcd of the cluster's definition, which must be the
- * one in `--endpoints`.
+ * one in `--endpoints`. A doubtful snapshot is accepted.
  *
  * @throws CliError `write-back.no-backup`; the errors of `requestBackup`
  */
@@ -17,8 +18,17 @@ export async function requestBackupOfLiveCluster(
   invocation: ApiInvocation,
 ): Promise<SnapshotSummary> {
   const { requestBackup } = await import('../api/request-backup.ts');
-  const { snapshot } = await requestBackup(api, invocation, { labels });
-  const summary = await readSummary(cluster, snapshot);
+  const summary = await requestBackup(api, invocation, { labels }).then(
+    ({ snapshot }) => readSummary(cluster, snapshot),
+    async (error: unknown) => {
+      const hasLabels = (each: SnapshotSummary): boolean =>
+        Object.entries(labels).every(([name, value]) => each.labels[name] === value);
+      const doubtful = isDoubtfulBackupFailure(error) ? await findNewestSnapshot(cluster, hasLabels) : undefined;
+      if (doubtful === undefined) throw error;
+      return doubtful;
+    },
+  );
+  const snapshot = summary.id;
   if (summary.etcd.clusterId === clusterId && summary.revision >= revision) return summary;
   throw new CliError(
     'write-back.no-backup',

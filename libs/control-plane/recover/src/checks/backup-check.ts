@@ -1,5 +1,5 @@
 import { describeError, isKlosetError, formatTime, PROGRAM, formatNameList } from '@etcd-kloset/errors';
-import { type Cluster, isBackdatedId, listClusterObjects, readSummary } from '@etcd-kloset/kloset';
+import { type Cluster, isBackdatedId, listClusterObjects, readSummary, judgeBackup } from '@etcd-kloset/kloset';
 import { type Check } from '../check-result.ts';
 
 /**
@@ -33,12 +33,13 @@ export async function checkBackups(
       .filter((id) => !isBackdatedId(id))
       .slice(-NEWEST_SNAPSHOT_COUNT)
       .reverse()) {
-      const { etcd, time, proof, attachments } = await readSummary(cluster, id);
+      const summary = await readSummary(cluster, id);
+      const { etcd, time, proof, attachments } = summary;
       // Only the Helm chart and the join job encrypt host files before they are attached.
       isBackedUpByServices ||= attachments.some(
         ({ wholePath, encrypted }) => wholePath === true && encrypted === true,
       );
-      if (etcd.clusterId !== etcdClusterId || proof === 'mismatch') continue;
+      if (etcd.clusterId !== etcdClusterId || judgeBackup(summary) !== undefined) continue;
       return {
         name,
         status: 'passed',
