@@ -170,4 +170,34 @@ await describeWith(Promise.all([requireEtcd('3.5'), requireRedis()]), 'a backup'
     });
     expect(code).toBe(0);
   });
+
+  it.each([
+    [
+      'is unverified',
+      'degraded',
+      3,
+      () => [...asOwner('degraded'), '--only-endpoints'],
+      'it is not verified',
+    ],
+    [
+      'follows a data loss',
+      'single',
+      1,
+      () => ['--api', system.apiUrl, '--cluster', 'single'],
+      'it lacks the data',
+    ],
+  ] as const)('that %s does not stop a write-back', async (_, cluster, members, getOptions, doubt) => {
+    const [first] = await runJson<{ snapshot: string }[]>(['snapshots', ...asOwner(cluster)]);
+    const client = await etcds[members].createClient();
+    await client.delete(KEY);
+    const target = ['--endpoints', etcds[members].endpoints.at(-1)!, '--target-cluster', cluster, '--yes'];
+    const env = { ETCD_KLOSET_API_KEY: system.apiKey };
+    expect(
+      await runCommand(['write-back', first!.snapshot, KEY, ...getOptions(), ...target], env),
+    ).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining(`is stored, but ${doubt}`) as string,
+    });
+    expect((await client.range(KEY)).kvs).toHaveLength(1);
+  });
 });

@@ -10,6 +10,7 @@ import {
   readSegmentsAfterSnapshot,
   recordAccess,
   DEFAULT_KEEP_FOR_MS,
+  judgeBackup,
 } from '@etcd-kloset/kloset';
 import { backupCluster } from '@etcd-kloset/backup';
 import {
@@ -333,9 +334,8 @@ function digestKeySelection(keySelectors: readonly KeyChoice[]): string {
 }
 
 /**
- * Whether a snapshot is the backup taken before the same write-back. Only a verified snapshot counts, because a
- * write-back writes nothing after an unverified backup. The source may match by revision alone, because the same
- * revision can later resolve to another snapshot, even to this backup.
+ * Whether a snapshot is the backup taken before the same write-back. The source may match by revision alone, because the
+ * same revision can later resolve to another snapshot, even to this backup.
  */
 function isBackupTakenBeforeWriteBack(
   backup: SnapshotSummary,
@@ -344,7 +344,7 @@ function isBackupTakenBeforeWriteBack(
 ): boolean {
   const labels = readBackupLabels(backup, options);
   const hasSameSourceOrRevision = labels.of === id || labels.to === String(revision);
-  return hasSameSourceOrRevision && labels.keys === keySelectionDigest && backup.proof === 'proven';
+  return hasSameSourceOrRevision && labels.keys === keySelectionDigest;
 }
 
 /** Opens the backup that the interrupted write-back took. @throws CliError `write-back.not-begun` */
@@ -551,15 +551,10 @@ async function backUpBeforeWriting(
           labels,
           invocation,
         );
-  if (backup.proof === 'proven') return backup;
-  throw new CliError(
-    'write-back.no-backup',
-    `nothing was written, because the backup taken before the write-back, ${backup.id}, could not be verified (${backup.proofReason ?? 'unknown reason'})`,
-    {
-      advice: 'Make as many members available as you can, then run the command again.',
-      context: { snapshot: backup.id, proof: backup.proof },
-    },
-  );
+  // A doubtful backup does not stop the write-back, because the etcd that needs it may be unable to give a better one.
+  const doubt = judgeBackup(backup);
+  if (doubt !== undefined) report.warn(doubt.message);
+  return backup;
 }
 
 interface Work {

@@ -23,13 +23,16 @@ export async function requestBackupOfLiveCluster(
     async (error: unknown) => {
       const hasLabels = (each: SnapshotSummary): boolean =>
         Object.entries(labels).every(([name, value]) => each.labels[name] === value);
-      const doubtful = isDoubtfulBackupFailure(error) ? await findNewestSnapshot(cluster, hasLabels) : undefined;
+      const doubtful = isDoubtfulBackupFailure(error)
+        ? await findNewestSnapshot(cluster, hasLabels)
+        : undefined;
       if (doubtful === undefined) throw error;
       return doubtful;
     },
   );
   const snapshot = summary.id;
-  if (summary.etcd.clusterId === clusterId && summary.revision >= revision) return summary;
+  // An empty etcd is at revision 1, but its snapshot has revision 0.
+  if (summary.etcd.clusterId === clusterId && Math.max(1, summary.revision) >= revision) return summary;
   throw new CliError(
     'write-back.no-backup',
     `nothing was written, because the backup ${snapshot} that the services took is not of the etcd in --endpoints`,

@@ -1,5 +1,11 @@
 import { describeError, isKlosetError, formatTime, PROGRAM, formatNameList } from '@etcd-kloset/errors';
-import { type Cluster, isBackdatedId, listClusterObjects, readSummary, judgeBackup } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  isBackdatedId,
+  listClusterObjects,
+  readSummary,
+  judgeBackup,
+} from '@etcd-kloset/kloset';
 import { type Check } from '../check-result.ts';
 
 /**
