@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
+import { getCACertificates } from 'node:tls';
 import { pathToFileURL } from 'node:url';
 
 /** The exports of `run.js`, which runs the CLI without starting a process. */
@@ -50,6 +51,9 @@ async function runCliWithSwappedEnvAndCwd(
   onStderr: ((text: string) => void) | undefined,
 ): Promise<CommandResult> {
   isRunning = true;
+  // Node reads the system's CAs once per process, and includes those of SSL_CERT_FILE and SSL_CERT_DIR. They are read
+  // before the environment is replaced, so that later commands do not trust the CA of this one.
+  getCACertificates('system');
   const savedProcessState = { folder: process.cwd(), environment: { ...process.env } };
   const [stdout, stderr] = [new OutputCollector(), new OutputCollector(onStderr)];
   try {
