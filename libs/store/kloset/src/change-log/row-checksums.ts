@@ -1,6 +1,7 @@
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type SnapshotMap } from '../format/snapshot-map.ts';
-import { iterateLiveRows, createTableLoader } from '../rows/live-rows.ts';
+import { iterateLiveRows } from '../rows/live-rows.ts';
+import { createTableLoader } from '../rows/table-loader.ts';
 import { type Checkpoints, createCheckpoint } from './checkpoints.ts';
 
 /** Identifies the first row of a revision. After a rollback, the same revision has a different row. */

@@ -18,7 +18,8 @@ import {
 } from '@etcd-kloset/mvcc';
 import { chunkName, snapshotRecordName, tableName } from '../format/object-names.ts';
 import { countLiveRows, type NeededObject, type RowChunk, type SnapshotMap } from '../format/snapshot-map.ts';
-import { iterateLiveRows, type LoadTable, createTableLoader } from '../rows/live-rows.ts';
+import { iterateLiveRows } from '../rows/live-rows.ts';
+import { type LoadTable, createTableLoader } from '../rows/table-loader.ts';
 import { type Cluster, readEncryptedChunk, readSnapshot } from '../cluster/cluster-folder.ts';
 import { type ClusterCheck, getEffectiveSnapshotMap, addFinding } from './cluster-check-state.ts';
 import { type BucketTotals, type ChunkVerifier } from './verify-chunks.ts';

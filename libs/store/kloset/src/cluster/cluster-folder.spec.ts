@@ -9,7 +9,7 @@ import {
   snapshotRecordName,
   tableName,
 } from '../format/object-names.ts';
-import { createTableLoader } from '../rows/live-rows.ts';
+import { createTableLoader } from '../rows/table-loader.ts';
 import { encodeSummary } from '../format/snapshot-summary.ts';
 import { compressWithSizePrefix } from '../objects/metadata-object.ts';
 import { encryptMetadata } from '../crypto/encrypt-metadata.ts';

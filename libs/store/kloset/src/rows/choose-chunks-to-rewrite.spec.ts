@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { MEBIBYTE, POLICY, simulateHourlyBackups, type Cohort } from '../spec-support/simulated-store.ts';
-import { type ChunkUse } from './live-rows.ts';
+import { type ChunkUse } from './live-map.ts';
 import { chooseChunksToRewrite, YOUNG_MERGE_THRESHOLD } from './choose-chunks-to-rewrite.ts';
 
 const sampleChunkUse = (held: number, live: number, rows = live > 0 ? 100 : 0): ChunkUse => ({

@@ -1,4 +1,4 @@
-import { type ChunkUse } from './live-rows.ts';
+import { type ChunkUse } from './live-map.ts';
 
 interface RewritePolicy {
   /** The size of the rows in a full chunk. */

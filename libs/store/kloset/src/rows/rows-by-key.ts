@@ -1,6 +1,6 @@
 import { RowCursor } from '../format/rows-payload-reader.ts';
 import { ROW_RAW, ROW_TOMBSTONE, computeSharedPrefixLength } from '../format/rows-payload.ts';
-import { isRowLive } from './live-rows.ts';
+import { isRowLive } from './live-map.ts';
 
 /** The index section of a chunk of rows, and its live map. */
 export interface IndexedChunk {

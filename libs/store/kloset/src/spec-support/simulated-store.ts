@@ -1,5 +1,5 @@
 import { type RowChunk } from '../format/snapshot-map.ts';
-import { type ChunkUse } from '../rows/live-rows.ts';
+import { type ChunkUse } from '../rows/live-map.ts';
 import { chooseChunksToRewrite, DEFAULT_REWRITE } from '../rows/choose-chunks-to-rewrite.ts';
 
 export const MEBIBYTE = 1024 * 1024;
