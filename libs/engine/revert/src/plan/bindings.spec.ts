@@ -119,8 +119,19 @@ it('a released volume is retained even if only a person can bind it', async () =
   expect(volumesToRetain).toMatchObject([{ name: 'disk', policy: 'Delete' }]);
 });
 
+it('a bound claim is reported if its volume was deleted after the incident', async () => {
+  const result = await plan([toEdit(BOUND, BOUND), deletedClaim], [claim('new', 'disk', 'Bound')]);
+  expect(listSteps(result).at(-1)).toMatch(/^none data: The volume disk .* was deleted/);
+});
+
 it('a binding that may not be read is unknown', async () => {
   expect(listSteps(await plan([deletedClaim], [ELSEWHERE], {}, /persistentvolumes\//))).toEqual([
     'none data: Its binding cannot be checked: forbidden',
   ]);
+});
+
+it.each([[[]], [['volumes']]] as const)('a volume that may not be read does not count as deleted, with --recreate %j', async (recreate) => {
+  const live = [claim('new', 'disk', 'Bound')];
+  const result = await plan([toEdit(BOUND, BOUND), deletedClaim], live, { recreate }, /persistentvolumes\//);
+  expect(listSteps(result)).toEqual(['none disk: It cannot be read: forbidden', 'none data']);
 });

@@ -46,7 +46,6 @@ import {
   getReclaimPolicy,
   getVolumeName,
   planVolumes,
-  reportClaimsWithOldVolume,
   type VolumePlan,
 } from './volumes.ts';
 
@@ -109,13 +108,7 @@ export async function planRevert(
       !isKind(change.before, 'PersistentVolume') ||
       !replacedVolumes.has(change.place.name!),
   );
-  const bindingPlan = await planBindings(
-    api,
-    options.recreate.includes('volumes')
-      ? await reportClaimsWithOldVolume(api, possibleSteps)
-      : possibleSteps,
-    options,
-  );
+  const bindingPlan = await planBindings(api, possibleSteps, options);
   const steps = (await planDisruptions(api, bindingPlan.steps)).map(reportBlockedDeletion);
   const volumesToRetain = new Map(volumePlan.volumesToRetain.map((each) => [each.name, each]));
   for (const volume of bindingPlan.releasedVolumes) {

@@ -38,7 +38,7 @@ export interface VolumePlan {
 }
 
 /** Kubernetes cannot bind a claim to another volume, and a revert never deletes one. */
-const REPLACE_VOLUME_ADVICE =
+export const REPLACE_VOLUME_ADVICE =
   'delete the claim, its pods and its PersistentVolume, and run this command again with --recreate volumes.';
 
 function isReservedFor(volume: JsonObject, claim: JsonObject): boolean {
@@ -144,29 +144,4 @@ function canAffectClaim(step: Step): boolean {
   const namesClaim = (object: JsonObject | undefined): boolean =>
     object !== undefined && /"(persistentVolumeClaim|volumeClaimTemplates?)"/i.test(toJson(object));
   return mayDelete(step) || isCustomResource(place) || [before, step.live].some(namesClaim);
-}
-
-/** Explains why `--recreate volumes` cannot help a claim that an earlier run has restored with its deleted volume. */
-export async function reportClaimsWithOldVolume(api: KubeApi, steps: readonly Step[]): Promise<Step[]> {
-  const deletedVolumes = new Set(
-    steps.flatMap(({ change }) =>
-      change.type === 'deleted' && isKind(change.before, 'PersistentVolume') ? change.place.name! : [],
-    ),
-  );
-  const isDeleted = async (name: string): Promise<boolean> => {
-    try {
-      return deletedVolumes.has(name) || (await findObject(api, buildVolumePath(name))) === undefined;
-    } catch (error) {
-      if (hasStatus(error, 403)) return false;
-      throw error;
-    }
-  };
-  return mapConcurrently(steps, REQUESTS_AT_ONCE, async (step) => {
-    const { change, live, problems } = step;
-    const name = getVolumeName(live);
-    const hasOldVolume = name !== '' && name === getVolumeName(change.before) && !isTerminating(live);
-    if (change.type !== 'deleted' || !hasOldVolume || !(await isDeleted(name))) return step;
-    const problem = `It is already restored with its old volume ${name}. To get an empty one, ${REPLACE_VOLUME_ADVICE}`;
-    return { ...step, problems: [...problems, problem] };
-  });
 }
