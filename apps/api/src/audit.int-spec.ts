@@ -4,10 +4,12 @@ import { createServer } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { json } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { type CloudEvent, emitEvent } from '@etcd-kloset/jobs/internal';
 import { describeWith, requireEtcd, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
 import { clusterByName, recordAccess } from '@etcd-kloset/kloset';
+import { AccessLogService } from './audit/access-log.service.ts';
 import { call, until } from './spec-support/call.ts';
 import { openEventStream } from './spec-support/read-events.ts';
 import { type KeyName } from './spec-support/test-api.ts';
@@ -184,6 +186,36 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the API', ([pr
     expect(new Set(csv.match(/^\w+(?=,)/gm))).toEqual(new Set(['cluster', 'shop']));
     await call(system.api, 'readAuditReport', 404, { key: 'red-viewer', query: { cluster: 'blue' } });
     await call(system.api, 'exportAuditReport', 422, { query: { from: '2001-01-01' } });
+  });
+
+  describe.each([
+    ['a body', 'value?key=/app/a', 'reader'],
+    ['a stream', 'download', 'operator'],
+    ['an empty stream', 'diff?before=SNAPSHOT', 'reader'],
+    ['an answer', 'keys', 'operator'],
+  ] as const)('with a route that sends %s', (_, route, key) => {
+    const request = async (): Promise<number> => {
+      const url = `${system.api.url}/v1/snapshots/SNAPSHOT/${route}`.replaceAll('SNAPSHOT', snapshot);
+      const response = await fetch(url, { headers: authorize(key) });
+      await response.arrayBuffer();
+      return response.status;
+    };
+    afterEach(() => void jest.restoreAllMocks());
+
+    it('responds only after the entry is stored', async () => {
+      const steps: string[] = [];
+      jest.spyOn(AccessLogService.prototype, 'record').mockImplementation(async () => {
+        await sleep(100);
+        steps.push('stored');
+      });
+      steps.push(`status ${await request()}`);
+      expect(steps).toEqual(['stored', 'status 200']);
+    });
+
+    it('responds although recording the entry throws', async () => {
+      jest.spyOn(AccessLogService.prototype, 'record').mockRejectedValue(new Error('broken'));
+      expect(await request()).toBe(200);
+    });
   });
 
   it('sends a download although the journal cannot be written', async () => {

@@ -1,3 +1,4 @@
+import { BOOT, type Boot } from '@etcd-kloset/platform';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 import {
   type CallHandler,
@@ -7,8 +8,8 @@ import {
   type NestInterceptor,
 } from '@nestjs/common';
 import { type Request, type Response } from 'express';
-import { type Observable } from 'rxjs';
-import { getRequestContext, getRoute } from '../http/operation.ts';
+import { concatMap, type Observable } from 'rxjs';
+import { type Answer, getRequestContext, getRoute } from '../http/operation.ts';
 import { AccessLogService } from './access-log.service.ts';
 import { currentAccess, type RequestAccess } from '../request-access.ts';
 
@@ -16,11 +17,12 @@ import { currentAccess, type RequestAccess } from '../request-access.ts';
 const CHANGE_WAIT_MS = 3000;
 
 /**
- * Records what a route declares in `audit`, before a successful response is sent. It delays the end of the response, because
- * some handlers write that themselves. `streamBodyAndEnd` also records before each part.
+ * Records what a route declares in `audit`, before a successful response is sent. A handler that writes the response itself
+ * must use `sendBodyAndEnd` or `streamBodyAndEnd`, which record first. Otherwise its entry follows the response.
  */
 @Injectable()
 export class AuditInterceptor implements NestInterceptor {
+  @Inject(BOOT) private readonly boot!: Boot;
   @Inject(AccessLogService) private readonly accessLog!: AccessLogService;
 
   intercept(context: ExecutionContext, next: CallHandler): Observable<unknown> {
@@ -35,12 +37,12 @@ export class AuditInterceptor implements NestInterceptor {
         const record = { action, detail: details?.[action] ?? detail };
         if (access.used.size === 0) this.accessLog.log(actor, record);
         for (const backup of access.used.values())
-          await this.accessLog.record(
-            actor,
-            { ...backup, revision: revision ?? backup.revision },
-            record,
-            isOncePerSession,
-          );
+          await this.accessLog
+            .record(actor, { ...backup, revision: revision ?? backup.revision }, record, isOncePerSession)
+            // A restore must not fail because of the audit trail.
+            .catch((error: unknown) =>
+              this.boot.log.error('An access could not be recorded.', { caller: actor, ...backup, action, error }),
+            );
       }
     };
     // A stream may begin with key names and reveal values later, so a changed note is recorded again.
@@ -51,21 +53,19 @@ export class AuditInterceptor implements NestInterceptor {
       record() {
         const note = JSON.stringify(access.note);
         if (!recordingsByNote.has(note)) recordingsByNote.set(note, recordEntries());
-        return recordingsByNote.get(note)!;
+        const recording = recordingsByNote.get(note)!;
+        return method === 'get' ? recording : withTimeoutOr(recording, CHANGE_WAIT_MS, () => undefined);
       },
     };
-    delaySuccessfulEnd(context.switchToHttp().getResponse<Response>(), () =>
-      method === 'get' ? access.record() : withTimeoutOr(access.record(), CHANGE_WAIT_MS, () => undefined),
-    );
-    return currentAccess.run(access, () => next.handle());
+    const response = context.switchToHttp().getResponse<Response>();
+    return currentAccess
+      .run(access, () => next.handle())
+      .pipe(
+        concatMap(async (answer: Answer<unknown> | undefined) => {
+          // A handler has neither answered nor ended the response if its client has disconnected.
+          if (answer !== undefined || response.writableEnded) await access.record();
+          return answer;
+        }),
+      );
   }
-}
-
-function delaySuccessfulEnd(response: Response, prepare: () => Promise<void>): void {
-  const end = response.end.bind(response) as (...args: unknown[]) => Response;
-  response.end = (...args: unknown[]): Response => {
-    if (response.statusCode >= 400) return end(...args);
-    void prepare().then(() => end(...args));
-    return response;
-  };
 }

@@ -1,4 +1,5 @@
 import { type Writable } from 'node:stream';
+import { type Response } from 'express';
 import { currentAccess } from '../request-access.ts';
 
 /** A client that reads nothing for this long is disconnected. */
@@ -17,13 +18,19 @@ export function createCloseSignal(response: Writable): AbortSignal {
   return closeController.signal;
 }
 
+/** Sends a body as it is, without the filter that hides secret file names. The route's audit entries are recorded first. */
+export async function sendBodyAndEnd(response: Response, type: string, body: string): Promise<void> {
+  await currentAccess.getStore()?.record();
+  response.status(200).type(type).end(body);
+}
+
 interface SendOptions {
   readonly timeoutMs?: number;
 }
 
 /**
  * Streams a response body and ends it. A client that reads nothing for a minute is disconnected, which frees
- * the resources of its request.
+ * the resources of its request. The route's audit entries are recorded before each part, and before the end.
  */
 export async function streamBodyAndEnd(
   response: Writable,
@@ -35,6 +42,7 @@ export async function streamBodyAndEnd(
     if (response.destroyed) return;
     await sendPart(response, part, options);
   }
+  await currentAccess.getStore()?.record();
   response.end();
 }
 

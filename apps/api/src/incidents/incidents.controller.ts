@@ -4,7 +4,7 @@ import { type Response } from 'express';
 import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/incidents.ts';
 import { type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
-import { createCloseSignal } from '../http/stream-response.ts';
+import { createCloseSignal, sendBodyAndEnd } from '../http/stream-response.ts';
 import { IncidentsService } from './incidents.service.ts';
 
 @Controller()
@@ -37,11 +37,9 @@ export class IncidentsController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    response
-      .status(200)
-      .json(
-        await this.incidents.searchDeletedKeys(caller, params.cluster, query, createCloseSignal(response)),
-      );
+    const signal = createCloseSignal(response);
+    const result = await this.incidents.searchDeletedKeys(caller, params.cluster, query, signal);
+    await sendBodyAndEnd(response, 'application/json', JSON.stringify(result));
   }
 
   /** The response is sent directly, for the same reason. */
@@ -51,6 +49,7 @@ export class IncidentsController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    response.status(200).json(await this.incidents.searchBursts(caller, params.cluster, query));
+    const result = await this.incidents.searchBursts(caller, params.cluster, query);
+    await sendBodyAndEnd(response, 'application/json', JSON.stringify(result));
   }
 }

@@ -6,7 +6,7 @@ import { type InputOf } from '../contract/route.ts';
 import { buildRestoreManifest } from '../contract/routes/incidents.ts';
 import * as routes from '../contract/routes/inspection.ts';
 import { Caller, Input, Operation } from '../http/operation.ts';
-import { createCloseSignal } from '../http/stream-response.ts';
+import { createCloseSignal, sendBodyAndEnd } from '../http/stream-response.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { DiffService } from './diff.service.ts';
 import { ExportService } from './export.service.ts';
@@ -31,7 +31,7 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    sendJson(response, await this.keys.list(caller, params.snapshot, query, response));
+    await sendJson(response, await this.keys.list(caller, params.snapshot, query, response));
   }
 
   @Operation(routes.listSnapshotNamespaces)
@@ -40,7 +40,7 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    sendJson(response, await this.keys.listNamespaces(caller, params.snapshot, query, response));
+    await sendJson(response, await this.keys.listNamespaces(caller, params.snapshot, query, response));
   }
 
   @Operation(routes.listKeyVersions)
@@ -49,7 +49,7 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    sendJson(response, await this.keys.listVersions(caller, params.snapshot, query, response));
+    await sendJson(response, await this.keys.listVersions(caller, params.snapshot, query, response));
   }
 
   @Operation(routes.readKeyHistory)
@@ -59,7 +59,7 @@ export class InspectionController {
     @Res() response: Response,
   ): Promise<void> {
     const valueQuery = { ...query, snapshot: params.snapshot };
-    sendJson(response, await this.keys.readHistory(caller, valueQuery, createCloseSignal(response)));
+    await sendJson(response, await this.keys.readHistory(caller, valueQuery, createCloseSignal(response)));
   }
 
   @Operation(routes.readKeyValue)
@@ -68,7 +68,7 @@ export class InspectionController {
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
-    sendJson(response, await this.keys.readValue(caller, params.snapshot, query, response));
+    await sendJson(response, await this.keys.readValue(caller, params.snapshot, query, response));
   }
 
   @Operation(routes.readManifest)
@@ -83,7 +83,7 @@ export class InspectionController {
       response,
     );
     const text = await this.manifests.read(caller, resolvedQuery);
-    response.status(200).type('application/yaml').end(text);
+    await sendBodyAndEnd(response, 'application/yaml', text);
   }
 
   @Operation(buildRestoreManifest)
@@ -100,7 +100,7 @@ export class InspectionController {
       { all, showSecrets, recreate },
       createCloseSignal(response),
     );
-    response.status(200).json(manifest);
+    await sendBodyAndEnd(response, 'application/json', JSON.stringify(manifest));
   }
 
   @Operation(routes.readManifests)
@@ -115,7 +115,7 @@ export class InspectionController {
       response,
     );
     const text = await this.manifests.buildCombinedYaml(caller, resolvedQuery, createCloseSignal(response));
-    response.status(200).type('application/yaml').end(text);
+    await sendBodyAndEnd(response, 'application/yaml', text);
   }
 
   @Operation(routes.exportObjects)
@@ -142,9 +142,6 @@ export class InspectionController {
   }
 }
 
-function sendJson(response: Response, answer: object): void {
-  response
-    .status(200)
-    .type('application/json')
-    .end(toJson(answer as Json));
+function sendJson(response: Response, answer: object): Promise<void> {
+  return sendBodyAndEnd(response, 'application/json', toJson(answer as Json));
 }
