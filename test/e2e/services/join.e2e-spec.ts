@@ -7,7 +7,7 @@ import path from 'node:path';
 import { bodyOf, type KlosetClient } from '@etcd-kloset/client';
 import { keys } from '@etcd-kloset/jobs/internal';
 import { newApiKey } from '@etcd-kloset/platform';
-import { describeWith, EtcdCluster, requireRedis, run, temporaryFolder } from '@etcd-kloset/testing';
+import { describeWith, EtcdCluster, ForwardProxy, requireRedis, run, temporaryFolder } from '@etcd-kloset/testing';
 import { HOUR_MS, MINUTE_MS, pollUntil } from '@etcd-kloset/timing';
 import { listShellBlocks, text } from '../../shipping/support/repository.ts';
 import { type CommandResult, runCommand, runJson } from '../support/command.ts';
@@ -291,6 +291,18 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
     await expectRefusal(join(stranger, 'outside', narrowKey.token), 'matches no pattern of allowedEndpoints');
     await expectRefusal(join(stranger, 'outside', system.apiKey), 'no known join key');
     await expect(readCluster('outside')).rejects.toMatchObject({ code: 'cluster.unknown' });
+  });
+
+  it('reaches the API through the proxy that the environment names', async () => {
+    const proxy = await ForwardProxy.start();
+    const target = `api.example.test:${new URL(system.apiUrl).port}`;
+    const round = runCommand(['join', '--host-root', stranger.root, '--cluster', 'proxied'], {
+      ETCD_KLOSET_API: `http://${target}`,
+      ETCD_KLOSET_API_KEY: system.apiKey,
+      HTTP_PROXY: proxy.host,
+    }).finally(() => proxy.stop());
+    await expectRefusal(round, 'no known join key');
+    expect(proxy.targets).toEqual([target]);
   });
 
   it.each(['{}', 'null', '<html>Sign in</html>'])('fails if another server answers with %s', async (body) => {

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { createRetryRunner } from '@etcd-kloset/storage';
-import { type ApiInvocation, readDocument, withApiConnection } from './api-connection.ts';
+import { readDocument } from './api-client.ts';
+import { type ApiInvocation, withApiConnection } from './api-connection.ts';
 import { type Schemas } from './store-session.ts';
 
 /** One request waits for less than the 15 seconds after which Envoy ends it by default. */

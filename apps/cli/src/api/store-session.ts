@@ -3,7 +3,8 @@ import { type IncomingMessage } from 'node:http';
 import { type components } from '@etcd-kloset/client';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { createRetryRunner } from '@etcd-kloset/storage';
-import { type ApiConnection, readDocument } from './api-connection.ts';
+import { readDocument } from './api-client.ts';
+import { type ApiConnection } from './api-connection.ts';
 
 export type Schemas = components['schemas'];
 

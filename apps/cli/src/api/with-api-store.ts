@@ -2,7 +2,8 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import { createDelegatedRing, type KeyRing, type Store } from '@etcd-kloset/kloset';
 import { createRetryRunner, type Storage, withRetry } from '@etcd-kloset/storage';
-import { type ApiConnection, type ApiInvocation, readDocument, withApiConnection } from './api-connection.ts';
+import { readDocument } from './api-client.ts';
+import { type ApiConnection, type ApiInvocation, withApiConnection } from './api-connection.ts';
 import { createApiStorage } from './api-storage.ts';
 import { openStoreSession, type Schemas, type StoreSession } from './store-session.ts';
 

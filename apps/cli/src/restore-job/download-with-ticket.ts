@@ -3,15 +3,21 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ApiProblem, bodyOf, createClient } from '@etcd-kloset/client';
-import { directFetch } from '@etcd-kloset/http';
-import { describeError } from '@etcd-kloset/errors';
+import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { type TicketSource } from '@etcd-kloset/kubernetes';
+import { createApiClient } from '../api/api-client.ts';
 import { CliError } from '../cli-error.ts';
 import { type JobContext } from './job-context.ts';
 
 const RETRY_DELAY_MS = 3000;
 const MAX_FAILURES = 5;
+/** The API can take minutes to plan a restore, but a dead connection must not block the download for ever. */
+const IDLE_MS = 600_000;
+
+const ADVICE = {
+  unreachable: 'Check that the network policies of this namespace let the Job reach the API.',
+  untrusted: "Add the CA of its certificate to the Job's image",
+};
 
 /**
  * Downloads the snapshot file of a ticket. It waits for as long as the API is busy with other downloads; the controller limits the
@@ -25,31 +31,31 @@ export async function downloadWithTicket(
   { report, signal }: JobContext,
 ): Promise<string> {
   const file = path.join(source.scratchFolder, 'snapshot.db');
-  const client = createClient({ url: source.apiUrl, fetch: directFetch });
   for (let attempt = 0, failureCount = 0; ; attempt++) {
     if (attempt > 0) await sleep(RETRY_DELAY_MS, undefined, { signal });
+    const client = createApiClient({ url: source.apiUrl, idleMs: IDLE_MS, advice: ADVICE });
     try {
-      const ticketHeader = { 'x-kloset-ticket': (await readFile(source.ticketFile, 'utf8')).trim() };
-      const body = await bodyOf(
-        client.GET('/v1/ticket/download', { params: { header: ticketHeader }, parseAs: 'stream', signal }),
-      );
+      const headers = { 'x-kloset-ticket': (await readFile(source.ticketFile, 'utf8')).trim() };
+      // The file is written outside `send`, which would blame the connection for a full disk.
+      const body = await client.send('GET', '/v1/ticket/download', { headers, signal }, (response) => response);
       await pipeline(body, createWriteStream(file, { mode: 0o600 }), { signal });
       return file;
     } catch (cause) {
       signal.throwIfAborted();
-      const apiProblem = cause instanceof ApiProblem ? cause : undefined;
-      if (apiProblem?.status === 429) continue;
-      const message = `the download from ${source.apiUrl} failed: ${describeError(cause)}`;
-      if ((apiProblem !== undefined && apiProblem.status < 500) || ++failureCount === MAX_FAILURES) {
+      const clientError = isKlosetError(cause) ? cause : undefined;
+      const { status = 500, apiCode = 'none' } = clientError?.context ?? {};
+      if (status === 429) continue;
+      const message = `the download from ${source.apiUrl} failed`;
+      if (Number(status) < 500 || ++failureCount === MAX_FAILURES) {
         throw new CliError('restore-job.download-failed', message, {
-          advice:
-            apiProblem?.advice ??
-            'Check that the network policies of this namespace let the Job reach the API, and that the node has space for the file.',
-          context: { apiCode: apiProblem?.code ?? 'none' },
+          advice: clientError?.advice ?? `${ADVICE.unreachable} The node also needs space for the file.`,
+          context: { apiCode },
           cause,
         });
       }
-      report.warn(`${message}; retrying`);
+      report.warn(`${message}, and is tried again: ${describeError(cause)}`);
+    } finally {
+      client.close();
     }
   }
 }

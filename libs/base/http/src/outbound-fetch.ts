@@ -4,7 +4,7 @@ import { HttpClient, readBody } from './http-client.ts';
 
 const MAX_RESPONSE_BYTES = 4 * 1024 * 1024;
 const STATUSES_WITHOUT_BODY = [204, 205, 304];
-/** The API can take minutes to plan a restore, but a dead connection must not block a download for ever. */
+/** The API can take minutes to plan a restore, but a dead connection must not block its caller for ever. */
 const DIRECT_IDLE_MS = 600_000;
 
 /** A `fetch` with the proxies and CAs of {@link HttpClient}, for small documents. It follows no redirects. */
