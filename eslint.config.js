@@ -155,7 +155,7 @@ const layers = [
       'layer:testing',
     ],
   },
-  { sourceTag: 'layer:client', onlyDependOnLibsWithTags: [] },
+  { sourceTag: 'layer:client', onlyDependOnLibsWithTags: ['layer:base'] },
   { sourceTag: 'layer:console', onlyDependOnLibsWithTags: ['layer:base', 'layer:client'] },
   {
     sourceTag: 'layer:platform',

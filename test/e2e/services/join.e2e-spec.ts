@@ -7,7 +7,14 @@ import path from 'node:path';
 import { bodyOf, type KlosetClient } from '@etcd-kloset/client';
 import { keys } from '@etcd-kloset/jobs/internal';
 import { newApiKey } from '@etcd-kloset/platform';
-import { describeWith, EtcdCluster, ForwardProxy, requireRedis, run, temporaryFolder } from '@etcd-kloset/testing';
+import {
+  describeWith,
+  EtcdCluster,
+  ForwardProxy,
+  requireRedis,
+  run,
+  temporaryFolder,
+} from '@etcd-kloset/testing';
 import { HOUR_MS, MINUTE_MS, pollUntil } from '@etcd-kloset/timing';
 import { listShellBlocks, text } from '../../shipping/support/repository.ts';
 import { type CommandResult, runCommand, runJson } from '../support/command.ts';

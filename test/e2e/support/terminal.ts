@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { stripVTControlCharacters } from 'node:util';
+import { formatShellCommand } from '@etcd-kloset/errors';
 import { type Prerequisite } from '@etcd-kloset/testing';
 import { PROGRAM } from './command.ts';
 
@@ -21,9 +22,7 @@ export function runInTerminal(
   dialogue: readonly (readonly [prompt: string, answer: string])[] = [],
   columns = 100,
 ): Promise<{ code: number | null; output: string }> {
-  const command = [process.execPath, PROGRAM, ...args]
-    .map((word) => `'${word.replaceAll("'", "'\\''")}'`)
-    .join(' ');
+  const command = formatShellCommand([process.execPath, PROGRAM, ...args]);
   const remaining = [...dialogue];
   const answer = (output: string): string | undefined => {
     const [prompt, text] = remaining.shift() ?? [];

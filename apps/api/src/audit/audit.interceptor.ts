@@ -41,7 +41,12 @@ export class AuditInterceptor implements NestInterceptor {
             .record(actor, { ...backup, revision: revision ?? backup.revision }, record, isOncePerSession)
             // A restore must not fail because of the audit trail.
             .catch((error: unknown) =>
-              this.boot.log.error('An access could not be recorded.', { caller: actor, ...backup, action, error }),
+              this.boot.log.error('An access could not be recorded.', {
+                caller: actor,
+                ...backup,
+                action,
+                error,
+              }),
             );
       }
     };

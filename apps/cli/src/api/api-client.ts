@@ -60,7 +60,10 @@ export function createApiClient({ url, key, idleMs = IDLE_MS, advice }: ApiClien
         });
         if (response.statusCode === 200) return await read(response);
         const problem = await readDocument(response).catch(() => undefined);
-        throw toProblemError(url, new ApiProblem({ status: response.statusCode!, headers: new Headers() }, problem));
+        throw toProblemError(
+          url,
+          new ApiProblem({ status: response.statusCode!, headers: new Headers() }, problem),
+        );
       } catch (error) {
         signal?.throwIfAborted();
         throw toConnectionError(url, error, advice);
@@ -108,7 +111,8 @@ function toProblemError(url: string, { status, code, message, advice }: ApiProbl
       context,
       retryable: true,
     });
-  if (code === undefined) return new CliError('api.other-server', message, { advice: OTHER_SERVER_ADVICE, context });
+  if (code === undefined)
+    return new CliError('api.other-server', message, { advice: OTHER_SERVER_ADVICE, context });
   // The API's own advice is about the HTTP header.
   const isUnknownKey = code === 'auth.unauthenticated' && advice?.includes('Authorization') === true;
   return new KlosetError(code, text, {

@@ -62,4 +62,3 @@ export async function withApiConnection<T>(
     client.close();
   }
 }
-

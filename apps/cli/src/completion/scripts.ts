@@ -1,3 +1,4 @@
+import { formatShellCommand } from '@etcd-kloset/errors';
 import { type Completion } from '../options/option.ts';
 import { PROGRAM } from '../version.ts';
 import { type CompletedCommand, type CompletedFlag } from './describe-commands.ts';
@@ -156,7 +157,7 @@ ${[...flags.flatMap(buildZshFlagSpec), "'1:command:->command'", "'*::arguments:-
   case $state in
     command)
       local -a commands=(
-${subcommands.map(({ name: subcommandName, about }) => `        ${quoteForShell(`${subcommandName}:${about}`)}`).join('\n')}
+${subcommands.map(({ name: subcommandName, about }) => `        ${formatShellCommand([`${subcommandName}:${about}`])}`).join('\n')}
       )
       _describe command commands
       ;;
@@ -173,7 +174,9 @@ function buildZshFlagSpec({ long, short, about, completes: valueCompletion }: Co
   const escapedDescription = about.replace(/[[\]:\\]/g, (character) => `\\${character}`);
   const valueSpec = valueCompletion === undefined ? '' : `:value:${buildZshValueCompletion(valueCompletion)}`;
   return [long, ...(short === undefined ? [] : [short])].map((flag) =>
-    quoteForShell(`*${flag}${valueCompletion === undefined ? '' : '='}[${escapedDescription}]${valueSpec}`),
+    formatShellCommand([
+      `*${flag}${valueCompletion === undefined ? '' : '='}[${escapedDescription}]${valueSpec}`,
+    ]),
   );
 }
 
@@ -186,8 +189,4 @@ function buildZshValueCompletion(valueCompletion: Completion): string {
 
 function buildZshFunctionName(path: readonly string[]): string {
   return ['_etcd-kloset', ...path].join('_');
-}
-
-function quoteForShell(text: string): string {
-  return `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -37,7 +37,12 @@ export async function downloadWithTicket(
     try {
       const headers = { 'x-kloset-ticket': (await readFile(source.ticketFile, 'utf8')).trim() };
       // The file is written outside `send`, which would blame the connection for a full disk.
-      const body = await client.send('GET', '/v1/ticket/download', { headers, signal }, (response) => response);
+      const body = await client.send(
+        'GET',
+        '/v1/ticket/download',
+        { headers, signal },
+        (response) => response,
+      );
       await pipeline(body, createWriteStream(file, { mode: 0o600 }), { signal });
       return file;
     } catch (cause) {

@@ -1,3 +1,4 @@
+import { exponentialDelayMs } from '@etcd-kloset/timing';
 import { type ClusterProbe, type ClusterView, type KlosetApi } from '../api/kloset-api.ts';
 import { type NamespaceBudget } from '../namespace-fairness.ts';
 
@@ -103,7 +104,7 @@ export class Probes {
     const nextProbeDelayMs =
       consecutiveFailures === 0
         ? SUCCESS_INTERVAL_MS
-        : Math.min(FIRST_RETRY_MS * 2 ** (consecutiveFailures - 1), LONGEST_RETRY_MS);
+        : exponentialDelayMs(FIRST_RETRY_MS, LONGEST_RETRY_MS, consecutiveFailures);
     this.#results.set(name, {
       version: definitionVersion,
       probe: probeResult,

@@ -4,6 +4,7 @@ export {
   mapConcurrently,
   mapConcurrentlyInOrder,
 } from './concurrency.ts';
+export { exponentialDelayMs } from './exponential-delay.ts';
 export { keepThreadPoolAwake } from './keep-thread-pool-awake.ts';
 export { mapWithYields } from './map-with-yields.ts';
 export { parseDuration, parseFutureTime, parsePastTime, parseTargetTime } from './parse-time.ts';

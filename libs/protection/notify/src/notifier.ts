@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type Problem, type ProblemList } from '@etcd-kloset/health';
 import { isKlosetError } from '@etcd-kloset/errors';
-import { createLimiter } from '@etcd-kloset/timing';
+import { exponentialDelayMs, createLimiter } from '@etcd-kloset/timing';
 import { Channel } from './channel.ts';
 import { type ChannelSettings } from './channel-settings.ts';
 import { type Situation } from './compare-incidents.ts';
@@ -219,7 +219,7 @@ function computeProblemListFingerprint(list: ProblemList | undefined): string {
 function planRetry(error: unknown, previousRetry: ChannelState['retry'], now: number): ChannelState['retry'] {
   const failureCount = (previousRetry?.failures ?? 0) + 1;
   const retryAfterMs = isKlosetError(error) ? error.context['retryAfterMs'] : undefined;
-  const backOffMs = Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** (failureCount - 1));
+  const backOffMs = exponentialDelayMs(FIRST_RETRY_MS, MAX_RETRY_MS, failureCount);
   const waitMs = Math.max(backOffMs, typeof retryAfterMs === 'number' ? retryAfterMs : 0);
   return { failures: failureCount, at: new Date(now + waitMs).toISOString() };
 }

@@ -46,6 +46,11 @@ describe('the event stream', () => {
     expect(requests[0]!.headers.has('last-event-id')).toBe(false);
   });
 
+  it('reads a stream whose line endings a proxy has changed', async () => {
+    const { fetch } = fakeApi([`${line('1-0')}${line('2-0')}`.replaceAll('\n', '\r\n')]);
+    expect(await take(events({ url: 'http://api', key: 'k', fetch }), 2)).toEqual(['1-0', '2-0']);
+  });
+
   it('resumes from the position that the server sent, even if no event has arrived yet', async () => {
     const { fetch, requests } = fakeApi(
       ['retry: 3000\n\n', 'id: 3-0\n\n'],

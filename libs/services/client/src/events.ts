@@ -1,3 +1,5 @@
+import { exponentialDelayMs } from '@etcd-kloset/timing';
+import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import type { components, paths } from './api-types.ts';
 import {
   ApiProblem,
@@ -46,13 +48,14 @@ export async function* events(
 ): AsyncGenerator<ReceivedEvent, void, undefined> {
   const { signal = new AbortController().signal, onGap, onLost } = options;
   let { after } = options;
-  let waitMs = FIRST_RETRY_MS;
+  let failureCount = 0;
   while (!signal.aborted) {
+    let retryAfterMs = 0;
     try {
       for await (const { id, type, data } of parseEventStream(
         await openEventStream(client, options, after, signal),
       )) {
-        waitMs = FIRST_RETRY_MS;
+        failureCount = 0;
         if (type === 'gap') onGap?.(data);
         else if (type === 'position') after = id;
         else if (id !== undefined) {
@@ -64,10 +67,10 @@ export async function* events(
       if (isAborted(signal)) return;
       if (error instanceof ApiProblem && !isTransient(error)) throw error;
       onLost?.(error);
-      if (error instanceof ApiProblem) waitMs = Math.max(waitMs, 1000 * (error.retryAfterSeconds ?? 0));
+      if (error instanceof ApiProblem) retryAfterMs = 1000 * (error.retryAfterSeconds ?? 0);
     }
-    await sleepUnlessAborted(waitMs, signal);
-    waitMs = Math.min(2 * waitMs, MAX_RETRY_MS);
+    const backOffMs = exponentialDelayMs(FIRST_RETRY_MS, MAX_RETRY_MS, ++failureCount);
+    await sleepUnlessAborted(Math.max(backOffMs, retryAfterMs), signal);
   }
 }
 
@@ -130,40 +133,34 @@ interface ServerSentEvent {
 }
 
 /**
- * Parses a stream of server-sent events whose data is one line of JSON. Comments and other fields are
- * ignored.
+ * Parses a stream of server-sent events whose data is JSON.
  * @throws ApiProblem if an event exceeds the size limit.
  */
 async function* parseEventStream(
   stream: ReadableStream<Uint8Array<ArrayBuffer>>,
 ): AsyncGenerator<ServerSentEvent, void, undefined> {
   const reader = stream.pipeThrough(new TextDecoderStream()).getReader();
-  let text = '';
+  const messages: EventSourceMessage[] = [];
+  const positions: string[] = [];
+  const parser = createParser({
+    maxBufferSize: MAX_MESSAGE_BYTES,
+    onEvent: (message) => messages.push(message),
+    onId: (id) => positions.push(id),
+    onError: ({ type }) => {
+      if (type === 'max-buffer-size-exceeded') throw tooLargeError(new Response(), MAX_MESSAGE_BYTES);
+    },
+  });
   try {
     for (;;) {
       const { done, value } = await reader.read();
       if (done) return;
-      text += value;
-      const blocks = text.split('\n\n');
-      // The text after the last blank line is an incomplete event.
-      text = blocks.pop()!;
-      if (text.length > MAX_MESSAGE_BYTES) throw tooLargeError(new Response(), MAX_MESSAGE_BYTES);
-      for (const block of blocks) {
-        const event = parseEventBlock(block);
-        if (event !== undefined) yield event;
-      }
+      parser.feed(value);
+      for (const { id, event = 'message', data } of messages.splice(0))
+        yield { id, type: event, data: JSON.parse(data) };
+      const id = positions.splice(0).at(-1);
+      if (id !== undefined) yield { id, type: 'position', data: undefined };
     }
   } finally {
     await reader.cancel().catch(() => undefined);
   }
-}
-
-function parseEventBlock(block: string): ServerSentEvent | undefined {
-  const readField = (name: string): string | undefined => {
-    const line = block.split('\n').find((each) => each.startsWith(`${name}:`));
-    return line?.slice(name.length + 1).trimStart();
-  };
-  const [id, data] = [readField('id'), readField('data')];
-  if (data === undefined) return id === undefined ? undefined : { id, type: 'position', data };
-  return { id, type: readField('event') ?? 'message', data: JSON.parse(data) };
 }

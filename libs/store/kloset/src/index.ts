@@ -6,7 +6,13 @@
 export { decryptMetadataObject, encryptMetadataObject } from './objects/metadata-object.ts';
 export { SMALL_FOLDER_OBJECTS } from './journal/change-notices.ts';
 export { readHeadersOfObject } from './change-log/object-headers.ts';
-export { type ChunkUse, createEmptyLiveRowTrackers, isRowLive, markRowLive, withLiveMap } from './rows/live-map.ts';
+export {
+  type ChunkUse,
+  createEmptyLiveRowTrackers,
+  isRowLive,
+  markRowLive,
+  withLiveMap,
+} from './rows/live-map.ts';
 export { iterateLiveRows } from './rows/live-rows.ts';
 export { type LoadTable, createTableLoader } from './rows/table-loader.ts';
 export { matchRowsAgainstParent } from './rows/match-rows.ts';

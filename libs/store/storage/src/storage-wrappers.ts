@@ -1,5 +1,5 @@
 import { setTimeout as sleepFor } from 'node:timers/promises';
-import { unlessAborted } from '@etcd-kloset/timing';
+import { exponentialDelayMs, unlessAborted } from '@etcd-kloset/timing';
 import {
   type ColdObjects,
   type ListOptions,
@@ -330,7 +330,7 @@ export function createRetryRunner({
         return await request({ signal }, attempts);
       } catch (error) {
         if (!isStorageError(error) || !error.retryable) throw error;
-        const pauseMs = random() * Math.min(longestPauseMs, firstPauseMs * 2 ** (attempts - 1));
+        const pauseMs = random() * exponentialDelayMs(firstPauseMs, longestPauseMs, attempts);
         if (getMonotonicMs() - startedAt + pauseMs > giveUpAfterMs)
           throw retriesExhaustedError(error, attempts);
         onRetry?.({ operation, error, tries: attempts, pauseMs });

@@ -130,8 +130,16 @@ it('a binding that may not be read is unknown', async () => {
   ]);
 });
 
-it.each([[[]], [['volumes']]] as const)('a volume that may not be read does not count as deleted, with --recreate %j', async (recreate) => {
-  const live = [claim('new', 'disk', 'Bound')];
-  const result = await plan([toEdit(BOUND, BOUND), deletedClaim], live, { recreate }, /persistentvolumes\//);
-  expect(listSteps(result)).toEqual(['none disk: It cannot be read: forbidden', 'none data']);
-});
+it.each([[[]], [['volumes']]] as const)(
+  'a volume that may not be read does not count as deleted, with --recreate %j',
+  async (recreate) => {
+    const live = [claim('new', 'disk', 'Bound')];
+    const result = await plan(
+      [toEdit(BOUND, BOUND), deletedClaim],
+      live,
+      { recreate },
+      /persistentvolumes\//,
+    );
+    expect(listSteps(result)).toEqual(['none disk: It cannot be read: forbidden', 'none data']);
+  },
+);

@@ -83,7 +83,8 @@ async function readLiveObjects(api: KubeApi, pair: Pair, { recreate }: StepOptio
   }
   // Only an administrator may read a volume, and the phase of a bound claim shows enough about its binding.
   const isBound = isBoundTo(claim, pair.volume);
-  if (isBound && volumeStep === undefined && !recreate.includes('volumes')) return { claim, volume: 'unknown' };
+  if (isBound && volumeStep === undefined && !recreate.includes('volumes'))
+    return { claim, volume: 'unknown' };
   try {
     return { claim, volume: await findObject(api, buildVolumePath(pair.volume)) };
   } catch (error) {

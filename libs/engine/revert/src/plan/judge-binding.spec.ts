@@ -85,7 +85,9 @@ function judge(incident: Incident, live: LiveObjects, recreate: readonly 'volume
   return [
     ...(binding === undefined ? [] : [binding.isOnlyReserved === true ? 'reserve' : 'bind']),
     ...(releasedVolume === undefined ? [] : ['retain']),
-    ...problems.map((text) => Object.entries(PROBLEMS).find(([, pattern]) => pattern.test(text))?.[0] ?? text),
+    ...problems.map(
+      (text) => Object.entries(PROBLEMS).find(([, pattern]) => pattern.test(text))?.[0] ?? text,
+    ),
   ].join(', ');
 }
 
@@ -150,5 +152,7 @@ it.each([
   ['has no volume yet', '', 'taken'],
 ])('the incident redirected the volume to a claim that %s', (_, volumeName, verdict) => {
   const holderClaim = build('PersistentVolumeClaim', 'other', {}, { volumeName });
-  expect(judge(INCIDENTS['redirected the volume'], { claim: LOST, volume: STRAY, holderClaim }, [])).toBe(verdict);
+  expect(judge(INCIDENTS['redirected the volume'], { claim: LOST, volume: STRAY, holderClaim }, [])).toBe(
+    verdict,
+  );
 });

@@ -79,23 +79,29 @@ function decideRepair(
 
   // The two are bound.
   if (volumeStep === undefined && isBoundTo(claim, pair.volume)) return NOTHING_TO_DO;
-  if (namesVolume && holder === pair.claim && holderUid === getMetadata(claim, 'uid')) return { problems: doubts };
+  if (namesVolume && holder === pair.claim && holderUid === getMetadata(claim, 'uid'))
+    return { problems: doubts };
 
   // This run restores the claim, and `planVolumes` has checked that its volume is free.
   if (claimStep?.action === 'create')
-    return volume !== undefined || (isRestored && !acceptsNewVolume) ? { binding, problems: [] } : NOTHING_TO_DO;
+    return volume !== undefined || (isRestored && !acceptsNewVolume)
+      ? { binding, problems: [] }
+      : NOTHING_TO_DO;
 
   // The volume is not free. A claim that only the incident made it name does not count, unless that claim may use it.
   if (isTerminating(volume)) return { problems: [adviseOnTerminating(`The volume ${pair.volume}`, volume!)] };
   const isStrayReference =
     holder === findHolderFromIncident(pair) &&
     (holderClaim === undefined || ![pair.volume, ''].includes(getVolumeName(holderClaim)));
-  if (![pair.claim, ''].includes(holder) && !isStrayReference) return { problems: [describeTakenVolume(volume!)] };
+  if (![pair.claim, ''].includes(holder) && !isStrayReference)
+    return { problems: [describeTakenVolume(volume!)] };
 
   // The volume has no claim to be bound to, so it is only reserved.
   const releasedVolume = holderUid === '' || getPhase(volume) === 'Bound' ? undefined : volume;
   const reservation =
-    holder === pair.claim || isRestored ? {} : { binding: { ...binding, isOnlyReserved: true }, releasedVolume };
+    holder === pair.claim || isRestored
+      ? {}
+      : { binding: { ...binding, isOnlyReserved: true }, releasedVolume };
   const wasBound = claimStep !== undefined || !['Available', 'Released'].includes(getPhase(oldVolume));
   if (!wasBound) return { ...reservation, problems: [] };
   if (claim === undefined || isTerminating(claim))
@@ -121,7 +127,9 @@ export function isBoundTo(claim: JsonObject | undefined, volumeName: string): bo
 /** Returns the other claim at which the incident itself has pointed the volume, if the volume still names it. */
 export function findHolderFromIncident({ claim, volumeStep }: Pair): string | undefined {
   const holder = formatClaimRef(volumeStep?.live);
-  return ![claim, ''].includes(holder) && holder === formatClaimRef(volumeStep?.change.after) ? holder : undefined;
+  return ![claim, ''].includes(holder) && holder === formatClaimRef(volumeStep?.change.after)
+    ? holder
+    : undefined;
 }
 
 function getPhase(object: JsonObject | undefined): string {

@@ -42,12 +42,7 @@ import {
 } from './plan-step.ts';
 import { listAddressNotices } from './service-addresses.ts';
 import { keepServicesConnected } from './service-selectors.ts';
-import {
-  getReclaimPolicy,
-  getVolumeName,
-  planVolumes,
-  type VolumePlan,
-} from './volumes.ts';
+import { getReclaimPolicy, getVolumeName, planVolumes, type VolumePlan } from './volumes.ts';
 
 interface PlanOptions extends StepOptions {
   /** The last revision before the incident. */

@@ -1,4 +1,4 @@
-import { MINUTE_MS } from '@etcd-kloset/timing';
+import { exponentialDelayMs, MINUTE_MS } from '@etcd-kloset/timing';
 import { type QueueKind } from './queue-names.ts';
 
 /** The settings of a queue. No field is optional, so the compiler rejects an incomplete policy. */
@@ -170,7 +170,7 @@ export function backOffMs(
   attemptsMade: number,
   random = Math.random(),
 ): number {
-  const delayMs = Math.min(mostMs, firstMs * 2 ** Math.min(attemptsMade - 1, 30));
+  const delayMs = exponentialDelayMs(firstMs, mostMs, attemptsMade);
   return Math.round(delayMs * (0.5 + random / 2));
 }
 

@@ -1,4 +1,5 @@
 import { type ConnectionOptions } from 'node:tls';
+import { exponentialDelayMs } from '@etcd-kloset/timing';
 import { type Redis } from 'ioredis';
 import { buildTlsContext } from '@etcd-kloset/http';
 import { type JobsError } from '../errors.ts';
@@ -155,7 +156,7 @@ const FAIL_FAST = { maxRetriesPerRequest: 1, commandTimeout: FAST_COMMAND_MS, mo
 
 /** Exponential back-off in milliseconds, with jitter so that workers do not all reconnect at once. */
 function reconnectDelayMs(attempt: number, maxBaseDelayMs: number): number {
-  return Math.round(Math.min(maxBaseDelayMs, 50 * 2 ** (attempt - 1)) * (0.5 + Math.random()));
+  return Math.round(exponentialDelayMs(50, maxBaseDelayMs, attempt) * (0.5 + Math.random()));
 }
 
 function attachErrorListener(client: Redis, onError: ConnectRedisOptions['onError']): Redis {

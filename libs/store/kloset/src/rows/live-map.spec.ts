@@ -30,4 +30,3 @@ describe('the usage of a chunk by a snapshot', () => {
     expect([use!.rows, use!.bytes, ...use!.bits]).toEqual([0, 0, 0, 0, 0]);
   });
 });
-

@@ -34,4 +34,3 @@ export function withLiveMap(chunkUse: ChunkUse): RowChunk {
 export function isRowLive(live: RowChunk['live'], row: number): boolean {
   return live === undefined || (live[row >>> 3]! & (1 << (row & 7))) !== 0;
 }
-

@@ -140,4 +140,3 @@ function copyRow(from: Cursor, to: StoredRows & { count: number }): void {
   to.chunk[i] = from.chunk;
   to.index[i] = rowIndex;
 }
-

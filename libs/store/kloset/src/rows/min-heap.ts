@@ -60,4 +60,3 @@ export class MinHeap<T> {
     items[index] = item;
   }
 }
-

@@ -27,7 +27,10 @@ export function createTableLoader(cluster: Cluster, tables: readonly { readonly 
 }
 
 /** Decodes sections on demand, and releases a table once its last chunk has been opened. */
-export function createSectionLoader(chunks: readonly RowChunk[], loadTable: LoadTable): { open(chunk: RowChunk): Promise<RowColumns> } {
+export function createSectionLoader(
+  chunks: readonly RowChunk[],
+  loadTable: LoadTable,
+): { open(chunk: RowChunk): Promise<RowColumns> } {
   const unopenedChunkCountByTable = new Map<string, number>();
   for (const { table: tableDigest } of chunks)
     unopenedChunkCountByTable.set(tableDigest, (unopenedChunkCountByTable.get(tableDigest) ?? 0) + 1);
@@ -93,4 +96,3 @@ function addTableDigestToError(error: unknown, tableDigest: string): unknown {
   }
   return error;
 }
-

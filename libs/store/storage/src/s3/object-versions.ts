@@ -1,3 +1,4 @@
+import { formatShellCommand } from '@etcd-kloset/errors';
 import { ListObjectVersionsCommand, type ListObjectVersionsCommandOutput } from '@aws-sdk/client-s3';
 import { assertObjectName, assertPrefix } from '../object-name.ts';
 import { type HistoryOptions, type ObjectHistory, type ObjectVersions } from '../storage.ts';
@@ -171,13 +172,9 @@ function formatAwsRestoreObjectCommand(
   };
   const optionArguments = Object.entries(options).flatMap(([name, value]) =>
     // Use `--name=value`, because a version id may start with a dash.
-    value === undefined ? [] : [`--${name}=${quoteForShell(value)}`],
+    value === undefined ? [] : [`--${name}=${formatShellCommand([value])}`],
   );
   return ['aws s3api restore-object', ...optionArguments].join(' ');
-}
-
-function quoteForShell(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
 /** A listing with more versions than this is treated as endless. */
