@@ -1,6 +1,6 @@
 import { type CopyJob } from '@etcd-kloset/jobs/internal';
 import { type Store } from '@etcd-kloset/kloset';
-import { type Configuration, type Logger } from '@etcd-kloset/platform';
+import { type Configuration, isStoreOutage, type Logger } from '@etcd-kloset/platform';
 import { copyKeyFiles } from '@etcd-kloset/replication';
 
 export interface ReplicateKeysContext {
@@ -15,7 +15,8 @@ export interface ReplicateKeysContext {
  * Copies the key files that the target lacks, so that an owner who was added to the source can also decrypt the
  * replicated snapshots.
  *
- * The snapshot's copy is complete without them, so a failure is only logged, and the next copy tries again.
+ * @returns false if a key file was not copied, which has been logged
+ * @throws StorageError if a store is unavailable
  */
 export async function replicateKeyFiles(
   { log, config, warned: loggedWarnings }: ReplicateKeysContext,
@@ -23,7 +24,7 @@ export async function replicateKeyFiles(
   source: Store,
   target: Store,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<boolean> {
   // In a replication cycle only epoch keys are copied. Otherwise each store would restore key files that were
   // removed from the other.
   const keyFileKindsToCopy = replicatesTo(config, to, from) ? 'epochs' : 'all';
@@ -49,8 +50,11 @@ export async function replicateKeyFiles(
         },
       );
     for (const reason of keyFileDamageReasons) warnOnce('A key file was not copied.', { reason });
+    return keyFileDamageReasons.length === 0;
   } catch (error) {
+    if (signal.aborted || isStoreOutage(error)) throw error;
     log.warn('Could not copy the key files. The next copy tries again.', { from, to, error });
+    return false;
   }
 }
 

@@ -7,7 +7,7 @@ import {
   type CopyResult,
   openQueue,
 } from '@etcd-kloset/jobs/internal';
-import { KEY_FOLDER, snapshotRecordName } from '@etcd-kloset/kloset';
+import { KEY_FOLDER, markerName, snapshotRecordName } from '@etcd-kloset/kloset';
 import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { CopyFixture } from '../spec-support/copy-fixture.ts';
 import { replicateSnapshot } from './replicate-snapshot.ts';
@@ -78,14 +78,30 @@ await describeWith(tools, 'a replicated snapshot', ([program]) => {
     expect(bench.warnings.filter((warning) => warning.startsWith('Only the target'))).toHaveLength(1);
   });
 
-  it('is still copied if the key files cannot be', async () => {
+  it('is still copied if a key file cannot be, but its job fails', async () => {
     const damaged = `${KEY_FOLDER}eve-0123456789abcdef.age`;
     const { storage } = await bench.stores.openWithoutKey('main');
     await storage.put(damaged, Buffer.from('age'));
-    expect(await copyToTarget(await bench.backUp())).toMatchObject({ outcome: 'copied' });
+    const job = await bench.backUp();
+    const reported = (await bench.events()).length;
+    await expect(copyToTarget(job)).rejects.toMatchObject({ code: 'copy.incomplete' });
+    expect([await bench.hasSnapshot('offsite', job), (await bench.events()).length]).toEqual([
+      true,
+      reported,
+    ]);
     expect(await bench.hasObject('offsite', damaged)).toBe(false);
     expect(bench.warnings).toContain('A key file was not copied.');
     await storage.delete(damaged);
+  });
+
+  it('fails its job if a pin of its cluster is corrupt', async () => {
+    const job = await bench.backUp();
+    const pin = markerName(job.folder, 'pinned', job.snapshot);
+    const { storage } = await bench.stores.openWithoutKey('main');
+    await storage.put(pin, Buffer.from('corrupt'));
+    await expect(copyToTarget(job)).rejects.toMatchObject({ code: 'copy.incomplete' });
+    await storage.delete(pin);
+    expect(await copyToTarget(job)).toMatchObject({ outcome: 'copied' });
   });
 
   it.each(['offsite', 'main'])(

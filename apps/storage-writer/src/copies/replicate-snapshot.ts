@@ -38,6 +38,8 @@ type CopiesJob = Pick<Job<CopyJob>, 'data' | 'updateData' | 'updateProgress'>;
 /**
  * Copies one snapshot to another store without decrypting it, and emits `copy.completed`. It is idempotent:
  * objects that the target has are skipped.
+ *
+ * @throws PlatformError `copy.incomplete` after the snapshot has arrived
  */
 export async function replicateSnapshot(
   context: CopyContext,
@@ -47,22 +49,32 @@ export async function replicateSnapshot(
   const { metrics, queues, redis } = context;
   const { from, to, cluster, folder: clusterId, snapshot } = job.data;
   requireConfiguredTarget(context.config, job.data);
-  const result = await copySnapshotAndKeyFiles(context, job, signal);
+  const copyState = { isComplete: true };
+  const result = await copySnapshotAndKeyFiles(context, job, signal, () => (copyState.isComplete = false));
   if (result.outcome === 'gone') return result;
   metrics.copiedBytes.add(result.bytes, { store: to });
   const { objects: copiedObjectCount, bytes } = result;
   const eventData = { cluster, store: to, from, snapshot, objects: copiedObjectCount, bytes };
   await recordArrival(redis, { store: to, cluster, snapshot });
-  await emitOnce(redis, 'copy.completed', eventData, { traceparent: getActiveTraceparent() });
+  if (copyState.isComplete)
+    await emitOnce(redis, 'copy.completed', eventData, { traceparent: getActiveTraceparent() });
   // Announce the copied snapshot, because the target store may have replication targets of its own.
   await queues.enqueueReplication({ store: to, cluster, folder: clusterId, snapshot });
-  return result;
+  if (copyState.isComplete) return result;
+  throw new PlatformError(
+    'copy.incomplete',
+    `The snapshot ${snapshot} is in the store ${to}, but other data of its cluster was not copied or not verified.`,
+    {
+      advice: `The log of the storage writer names that data. Check the store ${from}, and the permissions for both stores.`,
+    },
+  );
 }
 
 async function copySnapshotAndKeyFiles(
   context: CopyContext,
   job: CopiesJob,
   signal: AbortSignal,
+  onIncomplete: () => void,
 ): Promise<CopyResult> {
   const { log, stores } = context;
   const { from, to, folder: clusterId, snapshot } = job.data;
@@ -80,9 +92,10 @@ async function copySnapshotAndKeyFiles(
         signal,
         progress: progressReporter.publishThrottled,
         warn: (sentence) => log.warn(sentence),
+        onIncomplete,
       },
     );
-    await replicateKeyFiles(context, job.data, source, target, signal);
+    if (!(await replicateKeyFiles(context, job.data, source, target, signal))) onIncomplete();
     return { outcome: 'copied', ...copyResult };
   } catch (error) {
     if (source !== undefined && (await isSnapshotGone(source, job.data, error, signal))) {

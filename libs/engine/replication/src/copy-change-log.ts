@@ -80,7 +80,6 @@ export async function copyChangeLog(
   const totals: { objects: number; bytes: number; isIncomplete?: true } = { objects: 0, bytes: 0 };
   const objectsWithRevokedKey: ListedSegment[] = [];
   const corruptSegments: ListedSegment[] = [];
-  let neededObjects: readonly ListedSegment[] = [];
   let keyEpochStarts: readonly EpochStart[] = [];
   let sourceEpochs: readonly EpochStart[] = [];
   // Bypass the cache, because this process will not read the copied objects again.
@@ -120,7 +119,7 @@ export async function copyChangeLog(
   try {
     const minIdTimeMs = findChangeLogCopyStart(snapshots);
     if (minIdTimeMs === undefined) return totals;
-    neededObjects = (await listSegmentObjects(sourceCluster)).filter(
+    let neededObjects = (await listSegmentObjects(sourceCluster)).filter(
       ({ id }) => +parseIdTime(id) >= minIdTimeMs,
     );
     if (neededObjects.length === 0) return totals;
@@ -184,9 +183,7 @@ export async function copyChangeLog(
   } catch (error) {
     if (signal?.aborted === true || !isObjectError(error)) throw preferAbortReason(error, signal);
     warn?.(`the change log was not copied: ${error.message}`);
-    // Mark the copy as incomplete only if objects are known to be needed. Credentials that predate continuous backup
-    // may lack permission to list the change log, and the cluster may not have one.
-    if (neededObjects.length > 0) totals.isIncomplete = true;
+    totals.isIncomplete = true;
   }
   return totals;
 }

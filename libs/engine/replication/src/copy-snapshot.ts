@@ -23,6 +23,8 @@ interface CopyOptions extends Pick<ChangeLogCopyOptions, 'recoveryWindowMs'> {
   readonly progress?: ((progress: CopyProgress) => void) | undefined;
   /** Receives a sentence for each problem that did not prevent the copy. */
   readonly warn?: ((sentence: string) => void) | undefined;
+  /** Called if the snapshot was copied, but something else was left out or not verified. A warning has named it. */
+  readonly onIncomplete?: (() => void) | undefined;
 }
 
 export interface CopyProgress {
@@ -86,7 +88,7 @@ async function copyObjectsAndRecord(
   from: Store,
   to: Store,
   { cluster, snapshot }: SnapshotPlace,
-  { recoveryWindowMs, progress, warn, signal }: CopyOptions,
+  { recoveryWindowMs, progress, warn, onIncomplete, signal }: CopyOptions,
 ): Promise<CopiedSnapshot> {
   const snapshotLocation = { cluster, snapshot };
   const record = await readEncryptedRecord(from, cluster, snapshot);
@@ -95,8 +97,13 @@ async function copyObjectsAndRecord(
   const pruneWaitOptions = { signal, onWait: warn };
   let targetListing = await listTargetObjects(to, cluster, lossMarkers, pruneWaitOptions);
   const { needs } = record;
+  const onSkipped = (sentence: string): void => {
+    warn?.(sentence);
+    onIncomplete?.();
+  };
   if (
-    (await readBackTarget(targetCluster, targetListing.listing, { snapshot, needs }, { warn })).length > 0
+    (await readBackTarget(targetCluster, targetListing.listing, { snapshot, needs }, { warn, onSkipped }))
+      .length > 0
   ) {
     lossMarkers = { ...lossMarkers, suspects: listReadableDigests(targetListing.listing) };
     targetListing = await listTargetObjects(to, cluster, lossMarkers, pruneWaitOptions);
@@ -150,12 +157,13 @@ async function copyObjectsAndRecord(
   }
   const alreadyPresentObjectCount = objectsExpectedInTarget.length + 1 - totals.objects;
   const clusterAndTargetSnapshotIds = { cluster, snapshots: [...listing.snapshots, snapshot] };
-  await copyJournal(from, to, cluster, { signal, warn });
-  await copyChangeLog(from, to, clusterAndTargetSnapshotIds, {
+  const isJournalComplete = await copyJournal(from, to, cluster, { signal, warn });
+  const { isIncomplete } = await copyChangeLog(from, to, clusterAndTargetSnapshotIds, {
     recoveryWindowMs,
     signal,
     warn,
     onCopied: reportCopiedBytes,
   });
+  if (!isJournalComplete || isIncomplete === true) onIncomplete?.();
   return { ...totals, present: alreadyPresentObjectCount };
 }

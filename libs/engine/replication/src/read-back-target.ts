@@ -19,7 +19,7 @@ export interface ReadBackOptions {
   /** At least this much is read, even if no object is due. Default: 0. */
   readonly minReadBackBytes?: number | undefined;
   readonly warn?: ((sentence: string) => void) | undefined;
-  /** Receives a sentence for each part of the copy that was left out or not verified. Default: `warn`. */
+  /** Receives a sentence for each part of the copy that was left out or not verified. */
   readonly onSkipped?: ((sentence: string) => void) | undefined;
 }
 
@@ -33,7 +33,7 @@ export async function readBackTarget(
   target: Pick<Cluster, 'store' | 'id'>,
   listing: ClusterListing,
   { snapshot, needs }: { readonly snapshot: string; readonly needs: readonly NeededObject[] },
-  { minReadBackBytes = 0, warn, onSkipped = warn }: ReadBackOptions,
+  { minReadBackBytes = 0, warn, onSkipped }: ReadBackOptions,
 ): Promise<readonly NeededObject[]> {
   const previousId = listing.snapshots.findLast((id) => id <= snapshot);
   const startMs = previousId === undefined ? 0 : +parseIdTime(previousId);

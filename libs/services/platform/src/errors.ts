@@ -17,6 +17,8 @@ export type PlatformErrorCode =
   | 'store.changed'
   /** A copy from one store to another that the configuration does not ask for. */
   | 'copy.not-wanted'
+  /** The snapshot was replicated, but a part of the change log, a journal entry, a pin or a key file was not. */
+  | 'copy.incomplete'
   /** A retrieval job that the API did not authenticate. */
   | 'thaw.not-authentic'
   /** A replication target has different keys than its source. */
