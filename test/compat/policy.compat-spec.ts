@@ -77,11 +77,15 @@ for (const kind of ['folder', 'locked bucket'])
     });
 
     it('reports a host that replaces the history, until the owner reverses it', async () => {
-      await command('backup', writer, '--endpoints', etcds[1]!.endpoints.join());
+      const backUpAfterChange = async (etcd: EtcdCluster): Promise<string> => {
+        expect((await command('backup', writer, '--endpoints', etcd.endpoints.join())).code).toBe(3);
+        return (await listIds()).at(-1)!;
+      };
+      const unconfirmedId = await backUpAfterChange(etcds[1]!);
       await runJson(['confirm', `new-cluster/${ids.at(-1)!}`, writer, '--yes'], env);
       await backUp(etcds[1]!);
       expect((await command('forget', host, ...ids, '--prune')).code).toBe(1);
-      ids.push(await backUp(etcds[0]!));
+      ids.push(unconfirmedId, await backUpAfterChange(etcds[0]!));
       const { code, stdout } = await command('status', host, '--json');
       expect([code, stdout]).toEqual([
         1,
