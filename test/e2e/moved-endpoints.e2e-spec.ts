@@ -120,6 +120,18 @@ await describeWith(requireEtcd(), 'continuous backup through an address that mov
       expect(warnings).toEqual([MOVED]);
     });
 
+    it('records the last time at which the address led to the old etcd', async () => {
+      follow(CHECK_INTERVAL_MS);
+      const client = await migrate(peerUrl);
+      const movedByMs = Date.now();
+      await expectFollowed(client);
+      const moves = (await readSegmentOutlines(cluster, new Date(1))).flatMap(
+        ({ movedAfter }) => movedAfter ?? [],
+      );
+      expect(moves).toHaveLength(1);
+      expect(moves[0]).toBeLessThan(movedByMs);
+    });
+
     it('restores the new etcd although a follower of an earlier release has stayed, and recovers after its restart', async () => {
       const stop = follow(Infinity);
       const client = await migrate(peerUrl);

@@ -83,7 +83,7 @@ await describeWith(requireEtcd(), 'point-in-time recovery', (tools) => {
     expect(await prod.json('restore-points')).toMatchObject([{ timeline: 1 }, { timeline: 2 }]);
   });
 
-  it('excludes a write made just after the time, and reports a range while the follower was paused', async () => {
+  it('excludes a write made just after the time, and says how old the state can be while the follower was paused', async () => {
     await prod.startFollower();
     await put('good');
     const justBefore = await noteTime();
@@ -91,7 +91,7 @@ await describeWith(requireEtcd(), 'point-in-time recovery', (tools) => {
     await noteTime();
     prod.follower!.process.kill('SIGSTOP');
     await sleep(600);
-    const first = await put('paused 1');
+    await put('paused 1');
     const duringPause = await noteTime();
     await put('paused 2');
     await sleep(2000);
@@ -99,9 +99,9 @@ await describeWith(requireEtcd(), 'point-in-time recovery', (tools) => {
     await prod.waitUntilStored();
 
     expect(await valueAt('--time', justBefore)).toBe('good');
-    expect(await prod.run('get', 'latest', 'k', '--quiet', '--time', duringPause)).toMatchObject({
+    expect(await prod.run('get', 'latest', 'k', '--time', duringPause)).toMatchObject({
       stdout: 'mistake',
-      stderr: expect.stringContaining(`between revisions ${first - 1} and ${first + 1}`) as string,
+      stderr: expect.stringMatching(/or up to [1-4]\.\d s earlier, the cluster was at/) as string,
     });
   });
 

@@ -277,7 +277,9 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
     const latest = { ...asked({ key: WEB, time: next, cluster: 'prod' }), params: { snapshot: 'latest' } };
     const then = await call(api, 'readKeyValue', 200, latest);
     expect(then.body.object).toMatchObject({ data: { colour: 'green' } });
-    expect(then.headers.get('x-kloset-moment')).toBe(`revision=${revision + 2}; written=${next}`);
+    expect(then.headers.get('x-kloset-moment')).toMatch(
+      `revision=${revision + 2}; written=${next}; uncertainty-seconds=`,
+    );
     for (const wrong of [`time=${next}&revision=${revision}`, 'time=soon'])
       await call(api, 'readKeyValue', 400, { ...asked(), query: `key=${WEB}&${wrong}` });
     const headers = { authorization: `Bearer ${api.tokens.reader}` };

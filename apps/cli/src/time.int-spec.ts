@@ -67,6 +67,7 @@ await describeWith(requireEtcd(), '--time', () => {
     expect(await valueAt(first.snapshot, after(12))).toBe('two');
     expect(await valueAt('latest', `${Math.floor((began + 15_000) / 1000)}`)).toBe('two');
     expect(await valueAt('latest', '5m ago')).toBe('three');
+    expect(await valueAt('latest', after(9))).toBe('one');
     const output = path.join(folder, 'then.db');
     const reported = await program.run([
       'restore',
@@ -79,7 +80,7 @@ await describeWith(requireEtcd(), '--time', () => {
     ]);
     expect(reported.code).toBe(0);
     expect(reported.stderr).toMatch(
-      /the cluster was at revision 7, written .*; the next write was stored by /,
+      /Z the cluster was at revision 7, written .*; the next write was stored by /,
     );
   });
 

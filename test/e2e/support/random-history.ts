@@ -5,7 +5,7 @@ import { type Random } from './random.ts';
 
 /** The key that every revision writes. Its value is unique, so it identifies the state. */
 const KEY = 'state';
-/** A follower on a busy machine may receive a write this late without noticing it. */
+/** The margin for the model's own times on a busy machine. */
 const UNNOTICED_DELAY_MS = 2500;
 
 /** The state of the cluster from the end of one write or rollback until the start of the next. */
@@ -87,7 +87,7 @@ export class RandomHistory {
 
   /**
    * Queries random times and returns how many gave exactly the model's state. Every other answer must be a
-   * refusal, or an earlier state with a warning.
+   * refusal, or an earlier state that is no older than the command says.
    */
   async checkTimes(count: number): Promise<number> {
     let exact = 0;
@@ -97,22 +97,22 @@ export class RandomHistory {
       const { code, stdout, stderr } = await this.#get('latest', '--time', new Date(timeMs).toISOString());
       const context = `at ${new Date(timeMs).toISOString()}, the model has ${state.value}: ${stdout}\n${stderr}`;
       if (code !== 0) {
-        if (!/--time now|name it instead|--revision N/.test(stderr))
+        if (!/--revision (N|\d+)|name it instead/.test(stderr))
           throw new Error(`A refusal without a reason ${context}`);
         continue;
       }
       // The store cannot show when a rollback happened between the last stored write and the next backup.
-      const warnsOfRollback = /had another history by|or already on timeline/.test(stderr);
+      const warnsOfRollback = /had another history by/.test(stderr);
       const rollback = this.#rollbacks.find(({ fromMs, untilMs }) => fromMs <= timeMs && timeMs <= untilMs);
       if (warnsOfRollback && rollback?.earlierValues.includes(stdout) === true) continue;
       const ancestors = lineage(state);
       const found = ancestors.findIndex(({ value }) => value === stdout);
-      const rangeEnd = Number(/between revisions \d+ and (\d+)/.exec(stderr)?.[1] ?? 0);
+      const statedSeconds = /or up to ([\d.]+) s earlier/.exec(stderr)?.[1] ?? 0;
       const isExplained =
         found === 0 ||
-        rangeEnd >= state.revision ||
-        /or a later one then|Writes in between are not stored/.test(stderr) ||
-        (found > 0 && timeMs - ancestors[found - 1]!.fromMs < UNNOTICED_DELAY_MS);
+        /the follower has not stored that yet/.test(stderr) ||
+        (found > 0 &&
+          timeMs - ancestors[found - 1]!.fromMs < Number(statedSeconds) * 1000 + UNNOTICED_DELAY_MS);
       if (found === -1 || !isExplained) throw new Error(`The wrong state ${context}`);
       if (found === 0) exact++;
     }

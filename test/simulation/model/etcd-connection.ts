@@ -169,6 +169,8 @@ class ModelConnection {
         return { header, ids: leases.map(BigInt) };
       case 'Alarm':
         return { header, alarms: [] };
+      case 'AuthStatus':
+        return { header, enabled: false, revision: 1 };
       case 'UserList':
       case 'RoleList':
         return { header, names: [] };

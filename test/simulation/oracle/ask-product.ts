@@ -20,6 +20,8 @@ export interface Restored {
   /** The states that the file may hold. There are several if they have the same rows, and none if it mixes two histories. */
   readonly states: readonly State[];
   readonly warnings: readonly string[];
+  /** For a time: how much earlier the product says that the state can be. */
+  readonly uncertaintyMs?: number | undefined;
   readonly verification: 'verified' | 'unverified' | 'mismatch' | undefined;
 }
 
@@ -54,6 +56,7 @@ export async function restore(
         (state) => state.revision === restoredRevision && holdsState(rows, state),
       ),
       warnings: point.warnings,
+      uncertaintyMs: point.at?.uncertaintyMs,
       verification,
     };
   } catch (error) {

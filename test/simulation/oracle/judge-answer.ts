@@ -11,6 +11,9 @@ import { type StoreFacts } from './store-facts.ts';
 /** A write may reach the follower this long after it was made, so `--time` may omit it. It may never include a later write. */
 const PRECISION_MS = 1000;
 
+/** The most that a result may be older than its time: five seconds without an observation, and five for the watch's delay. */
+const MAX_UNCERTAINTY_MS = 10_000;
+
 const SNAPSHOT_OBJECTS = /\/(chunks|tables|snapshots)\//;
 
 /** The warnings which say that the restored data comes from an imported file. They name that file. */
@@ -29,6 +32,8 @@ interface Expectation {
   readonly isEarlier: (state: State) => boolean;
   /** A refusal is wrong, because the store holds an answer. */
   readonly mustAnswer: boolean;
+  /** The store may not show when the next write was made, so the product may refuse the time and offer the earlier state. */
+  readonly mayBeUncertain?: boolean;
   /** An earlier state is wrong even with a warning. */
   readonly isTooEarly?: boolean;
 }
@@ -87,7 +92,11 @@ export function* judgeAnswer(
     if (answer.code === 'crash') yield 'a restore crashes';
     else if (isLossOpen && !/lost its data/.test(answer.refusal) && !isExcused(facts, answer, kind))
       yield `${kind} does not name the data loss`;
-    else if (expected.mustAnswer && !isExcused(facts, answer, kind))
+    else if (
+      expected.mustAnswer &&
+      !(expected.mayBeUncertain === true && answer.code === 'moment.doubtful') &&
+      !isExcused(facts, answer, kind)
+    )
       yield `${kind} refuses an intact restore point`;
     if (
       kind === 'latest' &&
@@ -114,12 +123,29 @@ export function* judgeAnswer(
       yield `${kind} restores the other cluster without a warning`;
     return;
   }
+  if (question.time instanceof Date && states.some(expected.isEarlier))
+    yield* judgeStatedUncertainty(facts, +question.time, answer);
   if (kind === 'latest') yield 'latest is not the newest stored write';
-  else if (warnings.length === 0) yield `${kind} restores a wrong state without a warning`;
+  else if (warnings.length === 0 && (answer.uncertaintyMs ?? 0) === 0)
+    yield `${kind} restores a wrong state without a warning`;
   else if (!states.some(expected.isEarlier)) yield `${kind} restores a later state`;
   else if (kind === '--revision' && !warnings.some((each) => FROM_OTHER_HISTORY.test(each)))
     yield `${kind} restores an undone state, and no warning says so`;
   else if (expected.isTooEarly === true) yield `${kind} leaves out intact writes`;
+}
+
+function* judgeStatedUncertainty(
+  facts: StoreFacts,
+  timeMs: number,
+  { states, warnings, uncertaintyMs = 0 }: Restored,
+): Generator<string> {
+  const isWarned = (pattern: RegExp): boolean => warnings.some((each) => pattern.test(each));
+  const isWithinUncertainty = (state: State): boolean =>
+    facts.hadState(state, timeMs - uncertaintyMs - PRECISION_MS, timeMs);
+  if (!states.some(isWithinUncertainty) && !isWarned(/a restore in between could have undone/))
+    yield '--time restores an older state than it says';
+  if (uncertaintyMs > MAX_UNCERTAINTY_MS && !isWarned(/the follower has not stored that yet/))
+    yield '--time accepts a state that may be much older';
 }
 
 /** Whether a warning names an imported file as the source, and that file holds the restored state. No import excuses a wrong time. */
@@ -268,6 +294,9 @@ function expectAtTime(facts: StoreFacts, timeMs: number): Expectation {
     isRight: (state) => facts.hadState(state, timeMs - PRECISION_MS, timeMs),
     isEarlier: (state) => facts.hadState(state, 0, timeMs),
     mustAnswer,
+    mayBeUncertain: !segments.some(({ timelyStates }) =>
+      timelyStates.some(({ parent }) => parent === disk.state),
+    ),
     isTooEarly: mustAnswer && isTimely,
   };
 }

@@ -111,11 +111,22 @@ export function optionalTimeSchema() {
     .meta({ examples: ['2026-11-24T14:05:00Z', '10m ago', 'now'] });
 }
 
+/** Says how exact the restore point for a time, or the newest stored write, is. */
+export const uncertaintyFields = {
+  uncertaintySeconds: z.number().optional().meta({
+    description: 'For a requested time: the state can be up to this much older than that time.',
+  }),
+  followerSeenAt: time.optional().meta({
+    description:
+      'For the newest stored write: when the follower last had every write. Later writes may be missing.',
+  }),
+};
+
 /** The response header of a request for a point in time. */
 export const restorePointHeaders = {
   'X-Kloset-Moment': {
     description:
-      'Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time.',
+      'Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. The state can be up to `uncertainty-seconds` older than the time. For the newest stored write, `follower-seen` is when the follower last had every write.',
     schema: z.string().optional(),
   },
 };

@@ -178,7 +178,15 @@ export const problemSchema = z
       .object({ snapshot: z.string(), revision: z.number().optional(), time: z.literal('now').optional() })
       .optional()
       .meta({
-        description: 'If `latest` is refused: the older or doubtful state that a request can name instead.',
+        description:
+          'If `latest` or a time is refused: the older or doubtful state that a request can name instead.',
+      }),
+    laterRestorePoint: z
+      .object({ snapshot: z.string(), revision: z.number().optional() })
+      .optional()
+      .meta({
+        description:
+          'If a time is refused: the restore point on its other side, which can have later writes.',
       }),
     instance: z.string().meta({ description: 'The request id, which also appears in the API log.' }),
     errors: z

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { STATUS_CODES } from 'node:http';
-import { findOfferedPoint, isKlosetError, KlosetError } from '@etcd-kloset/errors';
+import { findLaterOfferedPoint, findOfferedPoint, isKlosetError, KlosetError } from '@etcd-kloset/errors';
 import { PLATFORM_TEAM_REMEDY } from '@etcd-kloset/health';
 import { toRedisError, toServiceAdvice } from '@etcd-kloset/jobs/internal';
 import { type Boot, PlatformError, WIDER_KEY_NEEDED, BOOT, type FileNames } from '@etcd-kloset/platform';
@@ -117,6 +117,7 @@ export function toProblem(thrown: unknown, requestId: string): ProblemAnswer {
   const error = toKlosetError(thrown);
   const status = getHttpStatusForCode(error.code);
   const restorePoint = findOfferedPoint(error);
+  const laterRestorePoint = findLaterOfferedPoint(error);
   return {
     problem: {
       type: `urn:etcd-kloset:problem:${error.code}`,
@@ -126,6 +127,7 @@ export function toProblem(thrown: unknown, requestId: string): ProblemAnswer {
       code: error.code,
       ...(error.advice === undefined ? {} : { advice: toServiceAdvice(error.advice) }),
       ...(restorePoint && { restorePoint }),
+      ...(laterRestorePoint && { laterRestorePoint }),
       instance: `urn:uuid:${requestId}`,
       ...listValidationErrors(error),
     },

@@ -8,7 +8,7 @@ import { buildAccessOptions, type CommandAccess, formatRollbackCommand } from '@
 import { toTextOrBase64Field } from '@etcd-kloset/inspect';
 import { parseObjectKey } from '@etcd-kloset/kubernetes';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
-import { previewRestorePoint } from '@etcd-kloset/restore-plan';
+import { previewRestorePoint, toUncertaintyFields } from '@etcd-kloset/restore-plan';
 import { listBursts, resolvePeriod, withHistory } from '@etcd-kloset/revert';
 import { DAY_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
@@ -82,7 +82,15 @@ export class IncidentsService {
     const { time, warnings, ...preview } = await previewRestorePoint(restorePoint, () =>
       this.restorePoints.readCatalog({ cluster, store }),
     );
-    return { ...preview, cluster, store, snapshot, time: time.toISOString(), warnings: [...warnings] };
+    return {
+      ...preview,
+      ...toUncertaintyFields(restorePoint.at),
+      cluster,
+      store,
+      snapshot,
+      time: time.toISOString(),
+      warnings: [...warnings],
+    };
   }
 
   async searchBursts(

@@ -74,6 +74,7 @@ export class DiffService {
       snapshot: oldSnapshotReference ?? (hasBeforeTime ? LATEST : snapshot),
       revision: beforeRevision,
       time: beforeTime,
+      isStartOfRange: true,
     };
     const isOldPointGiven =
       oldSnapshotReference !== undefined || beforeRevision !== undefined || hasBeforeTime;

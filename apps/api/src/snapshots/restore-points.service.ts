@@ -11,7 +11,12 @@ import { offerPointBeforeDeletion } from '@etcd-kloset/health';
 import { clusterByName } from '@etcd-kloset/kloset';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { type Principal, BOOT, type Boot, type OpenedStore } from '@etcd-kloset/platform';
-import { type RestoreRequest, type SelectedPoint, selectRestorePoint } from '@etcd-kloset/restore-plan';
+import {
+  type RestoreRequest,
+  type SelectedPoint,
+  selectRestorePoint,
+  toUncertaintyFields,
+} from '@etcd-kloset/restore-plan';
 import { isStorageError } from '@etcd-kloset/storage';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Response } from 'express';
@@ -31,6 +36,8 @@ interface RestorePointQuery extends SnapshotScope {
   readonly snapshot: string;
   readonly revision?: number | undefined;
   readonly time?: TargetTime | undefined;
+  /** See `RestorePointRequest`. */
+  readonly isStartOfRange?: boolean | undefined;
 }
 
 /** Resolves times and revisions to restore points, for point-in-time recovery. */
@@ -97,7 +104,7 @@ export class RestorePointsService {
     query: RestorePointQuery,
     resolve: (openedStore: OpenedStore, request: RestoreRequest) => Promise<Point>,
   ): Promise<Point & { readonly store: string }> {
-    const { snapshot, revision, time } = query;
+    const { snapshot, revision, time, isStartOfRange } = query;
     rejectRevisionWithTime(revision, time);
     const foundSnapshot = await this.finder.find(caller, snapshot, query);
     const openedStore = await this.boot.stores.open(
@@ -109,6 +116,7 @@ export class RestorePointsService {
       cluster: foundSnapshot.cluster,
       revision,
       time,
+      isStartOfRange,
     };
     const { releaseSlot } = await this.readLimits.lookups.take(tooManyReadsError);
     try {
@@ -209,12 +217,18 @@ export function rejectRevisionWithTime(revision: number | undefined, time: Targe
 
 function setRestorePointHeader(response: Response, revisionAtTime: RestorePoint['at']): void {
   if (revisionAtTime === undefined) return;
-  const nextWriteHeaderPart =
-    revisionAtTime.next === undefined ? '' : `; next=${revisionAtTime.next.toISOString()}`;
-  const uncertainUpToHeaderPart =
-    revisionAtTime.uncertainUpTo === undefined ? '' : `; uncertain-up-to=${revisionAtTime.uncertainUpTo}`;
+  const { revision, written, next, uncertainUpTo } = revisionAtTime;
+  const { uncertaintySeconds, followerSeenAt } = toUncertaintyFields(revisionAtTime);
+  const fields = Object.entries({
+    revision,
+    written: written.toISOString(),
+    next: next?.toISOString(),
+    'uncertain-up-to': uncertainUpTo,
+    'uncertainty-seconds': uncertaintySeconds,
+    'follower-seen': followerSeenAt,
+  });
   response.set(
     'X-Kloset-Moment',
-    `revision=${revisionAtTime.revision}; written=${revisionAtTime.written.toISOString()}${nextWriteHeaderPart}${uncertainUpToHeaderPart}`,
+    fields.flatMap(([name, value]) => (value === undefined ? [] : `${name}=${value}`)).join('; '),
   );
 }

@@ -1,6 +1,6 @@
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
 import { type AuthenticationPlan, getRevisionRange, streamOpenedSnapshot } from '@etcd-kloset/restore';
-import { planRestore } from '@etcd-kloset/restore-plan';
+import { planRestore, toUncertaintyFields } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/restore-tickets.ts';
@@ -97,6 +97,7 @@ export class RestorePlanService {
           describeAuthentication(restorePlan.authentication, destinationBackupScope),
         changes: typeof changeCountsOrFailureText === 'object' ? changeCountsOrFailureText : undefined,
         writtenAt: restorePlan.time?.toISOString(),
+        ...toUncertaintyFields(restorePlan.at),
         verification: restorePlan.verification.status,
         newerChanges: newerWrite && { revision: newerWrite.revision, time: newerWrite.time.toISOString() },
         encryptionKeys: baseSnapshot.summary.kubernetes?.encrypted.map(({ provider, key }) => ({

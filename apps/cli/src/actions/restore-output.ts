@@ -1,12 +1,13 @@
 import { toTextOrBase64Field, formatKey, decodeLatin1 } from '@etcd-kloset/inspect';
-import { type RestorePlan } from '@etcd-kloset/restore-plan';
+import { type RestorePlan, toUncertaintyFields } from '@etcd-kloset/restore-plan';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { formatCount, formatCountWithNoun } from '../output/format.ts';
 import { toLossDocument } from '../output/snapshot-json.ts';
 
-export function toRestorePointDocument({ snapshot, time, verification, newerWrite }: RestorePlan) {
+export function toRestorePointDocument({ snapshot, time, at, verification, newerWrite }: RestorePlan) {
   return {
     time: time?.toISOString() ?? null,
+    ...toUncertaintyFields(at),
     verification: verification.status,
     verifiedUpTo: verification.verifiedUpTo ?? null,
     lost: snapshot.loss === undefined ? null : toLossDocument(snapshot.loss),

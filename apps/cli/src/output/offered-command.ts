@@ -1,22 +1,36 @@
-import { findOfferedPoint, formatShellCommand } from '@etcd-kloset/errors';
+import {
+  findLaterOfferedPoint,
+  findOfferedPoint,
+  formatShellCommand,
+  type NamedPoint,
+} from '@etcd-kloset/errors';
 import { type CommandDefinition } from '../commands/command.ts';
 import { copyCommandLineOptionsExcept } from '../options/typed-options.ts';
 import { PROGRAM } from '../version.ts';
 
 /**
- * Repeats a refused command line with the restore point that the refusal offers.
+ * Repeats a refused command line with each restore point that the refusal offers.
  *
  * @returns undefined if the error offers none, or the command takes no restore point
  */
 export function formatOfferedCommand(
   error: unknown,
+  definition: CommandDefinition,
+  positional: readonly string[],
+  words: readonly string[],
+): string | undefined {
+  const commands = [findOfferedPoint(error), findLaterOfferedPoint(error)].flatMap(
+    (point) => (point && formatCommandForPoint(point, definition, positional, words)) ?? [],
+  );
+  return commands.length === 0 ? undefined : commands.join('\n');
+}
+
+function formatCommandForPoint(
+  { snapshot, revision, time }: NamedPoint,
   { name, options, arguments: [firstArgument] }: CommandDefinition,
   positional: readonly string[],
   words: readonly string[],
 ): string | undefined {
-  const point = findOfferedPoint(error);
-  if (point === undefined) return undefined;
-  const { snapshot, revision, time } = point;
   const format = (
     args: readonly string[],
     flags: readonly string[],

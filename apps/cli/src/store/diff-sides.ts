@@ -82,7 +82,7 @@ async function withOpenedSides(
     const restorePoint = await resolveRestorePoint(
       store!,
       reference,
-      { time: undefined, ...revisionAndTime, cluster },
+      { time: undefined, ...revisionAndTime, cluster, isStartOfRange: true },
       invocation,
     );
     return withNamedSnapshotView(invocation, { ...store!, ...restorePoint }, (view, readWithThaw, snapshot) =>

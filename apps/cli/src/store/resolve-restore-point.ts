@@ -8,6 +8,7 @@ interface RestorePointOptions {
   readonly cluster: string | undefined;
   readonly revision: number | undefined;
   readonly time: TargetTime | undefined;
+  readonly isStartOfRange?: boolean | undefined;
 }
 
 /**
@@ -37,7 +38,7 @@ export function rejectRevisionWithTime({ revision, time }: Omit<RestorePointOpti
 export async function resolveRestorePoint(
   { store, ring }: { readonly store: Store; readonly ring: KeyRing },
   reference: string,
-  { cluster: clusterName, revision, time }: RestorePointOptions,
+  { cluster: clusterName, revision, time, isStartOfRange }: RestorePointOptions,
   { report, signal }: Context,
 ): Promise<ResolvedRestorePoint> {
   rejectRevisionWithTime({ revision, time });
@@ -45,11 +46,10 @@ export async function resolveRestorePoint(
   if (time === undefined && !isLatest) return { reference, revision };
   const restorePoint = await resolveInCatalog(
     { store, ring },
-    { reference, cluster: clusterName, revision, time },
+    { reference, cluster: clusterName, revision, time, isStartOfRange },
     signal,
   );
   restorePoint.warnings.forEach(report.warn);
-  if (restorePoint.at !== undefined && time !== undefined)
-    report.note(describeRevisionAtTime(time, restorePoint.at, isLatest));
+  describeRevisionAtTime(time, restorePoint.at, isLatest).forEach(report.note);
   return { reference: restorePoint.snapshot, revision: restorePoint.revision };
 }

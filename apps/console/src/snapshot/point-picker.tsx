@@ -102,13 +102,14 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
 
 /** Says in one line which state a choice resolved to, and whether it is verified against etcd's hashes. */
 export function RestorePointSummary({ point }: { readonly point: ResolvedPoint }) {
-  const { time, revision, verified } = point;
+  const { time, revision, verified, uncertaintySeconds = 0 } = point;
   return (
     <Text size="sm" span>
       <span className="nowrap">{formatTime(time)}</span>{' '}
       <span className="dim">
         (<RelativeTime time={time} />
         ), <span className="nowrap">revision {formatCount(revision)}</span>
+        {uncertaintySeconds > 0 && `, up to ${Math.ceil(uncertaintySeconds)} s before the chosen time`}
       </span>{' '}
       <Status tone={verified ? 'good' : 'none'}>{verified ? 'verified' : 'unverified'}</Status>
     </Text>

@@ -2,7 +2,7 @@
 
 export { KlosetError, isKlosetError, type ErrorContext, type KlosetErrorOptions } from './kloset-error.ts';
 export { describeError } from './describe-error.ts';
-export { findOfferedPoint, type NamedPoint, offerPoint } from './named-point.ts';
+export { findLaterOfferedPoint, findOfferedPoint, type NamedPoint, offerPoint } from './named-point.ts';
 export { needsNewerKey } from './needs-newer-key.ts';
 export { decodeText, decodeTextStrictly } from './decode-text.ts';
 export { findPasteMistakes, withoutLineEnding } from './pasted-secrets.ts';

@@ -8,9 +8,27 @@ export interface NamedPoint {
   readonly time?: 'now' | undefined;
 }
 
-/** Returns the context with which a refusal offers another restore point. Each interface words the offer for its own user. */
-export function offerPoint({ snapshot, revision, time }: NamedPoint): ErrorContext {
-  return { offeredSnapshot: snapshot, offeredRevision: revision, offeredTime: time };
+/**
+ * Returns the context with which a refusal offers another restore point. Each interface words the offer for its own user.
+ *
+ * @param later for a refused time, the point on its other side
+ */
+export function offerPoint(
+  { snapshot, revision, time }: NamedPoint,
+  later?: Omit<NamedPoint, 'time'>,
+): ErrorContext {
+  return {
+    offeredSnapshot: snapshot,
+    offeredRevision: revision,
+    offeredTime: time,
+    ...(later && { laterSnapshot: later.snapshot, laterRevision: later.revision }),
+  };
+}
+
+export function findLaterOfferedPoint(error: unknown): Omit<NamedPoint, 'time'> | undefined {
+  const { laterSnapshot, laterRevision } = isKlosetError(error) ? error.context : {};
+  if (typeof laterSnapshot !== 'string') return undefined;
+  return { snapshot: laterSnapshot, ...(typeof laterRevision === 'number' && { revision: laterRevision }) };
 }
 
 export function findOfferedPoint(error: unknown): NamedPoint | undefined {

@@ -9,6 +9,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { findNewestLiveRows, type PositionSet, RowLog, RowRuns, type RowSequence } from '@etcd-kloset/mvcc';
 import { type DecodedFile, runWithYields, timeStage } from '@etcd-kloset/snapshot-io';
+import { findAuthSetting } from '@etcd-kloset/restore';
 import { estimateLargestPrefixes } from './1-take/largest-prefixes.ts';
 import { type Intake } from './1-take/stream-intake.ts';
 import { type Verdict } from './3-prove/compare-hashes.ts';
@@ -107,6 +108,7 @@ export async function storeChunksAndDraftRecord(options: MakeDraftOptions): Prom
       kubernetes: databaseScanResult.kubernetes,
       bucketChunks,
       basis: options.isBasis === true ? buildIncrementalBasis(databaseScanResult.others) : undefined,
+      auth: findAuthSetting(databaseScanResult.others),
       verdict,
       opaqueReason: undefined,
       sequence: rows,

@@ -21,7 +21,7 @@ interface Renewal {
  */
 export async function findRevisionByLeaseRenewals(
   { store, ring }: Cluster,
-  { id, cluster }: SnapshotSummary,
+  { id, cluster, revision: snapshotRevision }: SnapshotSummary,
   time: Date,
   signal: AbortSignal | undefined,
 ): Promise<RevisionAtTime | Date | undefined> {
@@ -29,7 +29,14 @@ export async function findRevisionByLeaseRenewals(
   const firstLaterIndex = renewals.findIndex(({ at }) => at > time);
   if (renewals.length === 0 || firstLaterIndex === 0) return renewals[0]?.at;
   const { revision, at: renewedAt } = renewals.at(firstLaterIndex === -1 ? -1 : firstLaterIndex - 1)!;
-  return { revision, written: renewedAt, next: renewals[firstLaterIndex]?.at };
+  const nextRenewal = renewals[firstLaterIndex];
+  const lastPossibleRevision = nextRenewal === undefined ? snapshotRevision : nextRenewal.revision - 1;
+  return {
+    revision,
+    written: renewedAt,
+    next: nextRenewal?.at,
+    uncertainUpTo: lastPossibleRevision > revision ? lastPossibleRevision : undefined,
+  };
 }
 
 /**

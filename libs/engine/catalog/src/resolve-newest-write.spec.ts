@@ -41,7 +41,7 @@ describe('the newest write', () => {
     await prod.follow(11, [30]);
     await prod.follow(12, [40]);
     expect([await resolveNow(), await resolveNow('A')]).toEqual([['B 13'], ['A 13']]);
-    expect(await resolveTime()).toEqual({ revision: 13, written: at(40) });
+    expect(await resolveTime()).toEqual({ revision: 13, written: at(40), followerSeenAt: at(40) });
     for (const name of ['A', 'B'])
       expect(await findNewestWrite(name)).toEqual({ revision: 13, time: at(40) });
   });
@@ -53,7 +53,7 @@ describe('the newest write', () => {
     await prod.idle(12, 30);
     expect([await resolveNow(), await resolveTime()]).toEqual([
       ['B itself'],
-      { revision: 12, written: at(10) },
+      { revision: 12, written: at(10), followerSeenAt: at(30) },
     ]);
     expect(await findNewestWrite('B')).toBeUndefined();
   });

@@ -23,7 +23,7 @@ import {
   isImportedFileTimeline,
   readRecentHistory,
 } from './current-timeline.ts';
-import { describeAbandonedFollower } from './follower-liveness.ts';
+import { describeAbandonedFollower, findFollowerLiveness } from './follower-liveness.ts';
 import { findKnownDamagedIds } from './known-damage.ts';
 import { refuseLatest } from './refuse-latest.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
@@ -54,7 +54,7 @@ export async function resolveNewestRestorePoint(
       [history, timeline, summary, timeline === findCurrentTimeline(history.timelines)],
       signal,
     );
-    return toRestorePoint(end, end.unusable, []);
+    return toRestorePoint(end, end.unusable, [], timeline);
   }
   const undoneIds = await findUndoneEtcdClusters(namedSnapshot);
   const listIntactSnapshots = async () => (await readSnapshotCatalog(cluster)).intactSnapshots;
@@ -131,14 +131,19 @@ export async function resolveNewestRestorePoint(
           hasSkippedSnapshots || summary.source === 'file',
           signal,
         )));
-  return toRestorePoint(end, omission, [
-    ...(undoneIds.size > 0
-      ? [
-          `the latest snapshot, ${summary.id}, is not used, because the recovery that created its data was undone`,
-        ]
-      : listTimelineWarnings(history, timeline, summary)),
-    ...listNewestWriteWarnings(history, timeline, end),
-  ]);
+  return toRestorePoint(
+    end,
+    omission,
+    [
+      ...(undoneIds.size > 0
+        ? [
+            `the latest snapshot, ${summary.id}, is not used, because the recovery that created its data was undone`,
+          ]
+        : listTimelineWarnings(history, timeline, summary)),
+      ...listNewestWriteWarnings(history, timeline, end),
+    ],
+    timeline,
+  );
 }
 
 type ReachedWrite = Pick<TimelineEnd, 'base' | 'revision' | 'time'>;
@@ -265,6 +270,7 @@ function toRestorePoint(
   { base, revision, time }: ReachedWrite,
   omission: string | undefined,
   warnings: readonly string[],
+  timeline?: Timeline,
 ): Resolved {
   const point = { snapshot: base.id, revision: revision > getLastRevision(base) ? revision : undefined };
   if (omission !== undefined)
@@ -273,5 +279,6 @@ function toRestorePoint(
       point,
       `the older state of ${time.toISOString()}`,
     );
-  return { ...point, at: { revision, written: time, next: undefined }, warnings };
+  const followerSeenAt = timeline && findFollowerLiveness(timeline.segments)?.upToDateAt;
+  return { ...point, at: { revision, written: time, next: undefined, followerSeenAt }, warnings };
 }

@@ -48,6 +48,8 @@ export interface RestorePointRequest {
   /** At most one of `revision` and `time` is set. */
   readonly revision?: number | undefined;
   readonly time?: TargetTime | undefined;
+  /** An earlier state only widens a range, so an uncertain time then gives a warning instead of a refusal. */
+  readonly isStartOfRange?: boolean | undefined;
 }
 
 export interface RestorePoint {
@@ -170,7 +172,7 @@ async function resolveUnconfirmedRestorePoint(
     time === 'now'
       ? await resolveNewestRestorePoint(namedSnapshot, hasSkippedSnapshots, signal)
       : time !== undefined
-        ? await resolveRestorePointAtTime(namedSnapshot, time, signal)
+        ? await resolveRestorePointAtTime(namedSnapshot, time, signal, request.isStartOfRange)
         : revision !== undefined && isLatest
           ? await resolveRestorePointAtRevision(namedSnapshot, revision, signal)
           : { snapshot: id, revision, at: undefined, warnings: [] };

@@ -13,7 +13,12 @@ const containing = (text: string): string => expect.stringContaining(text) as st
 const BACK_UP =
   'If the cluster still runs, `etcd-kloset backup` stores every revision that etcd has not compacted yet.';
 const nameInstead = (name: string, second: number): string =>
-  `The last snapshot before that time is ${name} of @${second}: name it instead, without a time.`;
+  `The last snapshot before that time is ${name} of @${second}, with revision 10: name it instead, without a time.`;
+
+const resolveAt = (second: number) =>
+  resolveRestorePoint(prod.cluster, { reference: 'latest', cluster: 'prod', time: at(second) });
+const listUncertainties = (...seconds: number[]): Promise<(number | undefined)[]> =>
+  Promise.all(seconds.map(async (second) => (await resolveAt(second)).at!.uncertaintyMs));
 
 describe('a time that the change log covers', () => {
   it('has no warning, and names the times of its write and the next', async () => {
@@ -110,20 +115,46 @@ describe('a time that the change log covers', () => {
     expect(await prod.resolve({ second: 50 })).toEqual(['A 10']);
   });
 
-  it('warns about writes that were received late, also if a rollback may have happened by then', async () => {
+  it('says how long before the time the next write can have been made', async () => {
     await prod.backUp('A', 10, 0);
-    await prod.follow(10, [90, 100], { writeTimes: '', seenAt: toMs(20), upToDateAt: undefined });
-    await prod.backUp('I', 5, 110, IMPORTED);
-    const warning = (second: number, states: string): string[] => [
-      'A 10',
-      `the write times around @${second} are uncertain: the cluster was ${states}. Revision 10 is used, because it includes no later write`,
-    ];
-    expect(await prod.resolve({ second: 30 })).toEqual(warning(30, 'between revisions 10 and 12 then'));
-    await prod.backUp('B', 8, 200, { etcd: { timeline: 2 } });
-    expect(await prod.resolve({ second: 20 })).toEqual(warning(20, 'between revisions 10 and 12 then'));
-    expect(await prod.resolve({ second: 30 })).toEqual(
-      warning(30, 'at revision 10 or a later one then, or already on timeline 3'),
-    );
+    await prod.follow(10, [10, 100], { maxDelay: 2000 });
+    await prod.idle(12, 150);
+    // A segment of an earlier release has no measured delay.
+    await prod.follow(12, [200]);
+    expect(await listUncertainties(50, 99, 140, 180, 199)).toEqual([0, 1000, 0, 0, 12_000]);
+  });
+
+  it('is refused with both revisions if later writes were received over five seconds late', async () => {
+    await prod.backUp('A', 10, 0);
+    await prod.follow(10, [90, 100], { writeTimes: '', notBefore: toMs(20) });
+    expect(await listUncertainties(20, 25)).toEqual([0, 5000]);
+    expect(await prod.resolve({ second: 25.001 })).toEqual([
+      'moment.doubtful',
+      'the state at @25.001 is not known: the writes after revision 10 have no exact times',
+      'Revision 10 of snapshot A has no later write, but can be up to 5.0 s older. Revision 12 of snapshot A can have later writes.',
+    ]);
+    await expect(resolveAt(30)).rejects.toMatchObject({
+      context: { offeredRevision: 10, laterRevision: 12 },
+    });
+  });
+
+  it('has no doubt between two observations of the same revision', async () => {
+    await prod.backUp('A', 10, 0);
+    await prod.backUp('B', 10, 9000);
+    expect(await listUncertainties(5000)).toEqual([0]);
+  });
+
+  it('is refused while the endpoints may already have led to another etcd', async () => {
+    await prod.backUp('A', 10, 0);
+    await prod.follow(10, [10, 35]);
+    await prod.idle(12, 40, { movedAfter: toMs(20) });
+    await prod.backUp('B', 15, 42, { etcd: { clusterId: 'c2', timeline: 2 } });
+    expect(await prod.resolve({ second: 19 })).toEqual(['A 11']);
+    expect(await prod.resolve({ second: 30 })).toEqual([
+      'moment.doubtful',
+      containing('the endpoints were moved to another etcd at some time after @20'),
+      expect.stringMatching(/^Revision 11 of snapshot A .* Revision 15 of snapshot B/),
+    ]);
   });
 });
 
@@ -165,6 +196,16 @@ describe('a snapshot of the right revision that was taken after the time', () =>
     expect(await resolveBetween(earlier, later)).toEqual([`${base} 11`]);
   });
 
+  it('gives way to a later one from before the time, which has newer users', async () => {
+    await prod.backUp('A', 10, 0);
+    await prod.backUp('B', 10, 20, withRows('authUsers', 1));
+    await prod.backUp('C', 10, 40, withRows('authUsers', 2));
+    await prod.idle(10, 60);
+    const points = await Promise.all([10, 30, 50, 'now' as const].map((second) => prod.resolve({ second })));
+    expect(points.flat()).toEqual(['A 10', 'B 10', 'C 10', 'C itself']);
+    expect(await prod.resolve({ second: 50, name: 'A' })).toEqual(['A 10']);
+  });
+
   it('is used from its own time on', async () => {
     expect(await resolveBetween({}, attached('b'), 100)).toEqual(['B 11']);
   });
@@ -189,7 +230,27 @@ describe('a time after the last stored write', () => {
     expect(await prod.resolve({ second: 71 })).toEqual([
       'moment.none',
       'no snapshot or change was stored since @71',
-      `The last restore point that is known to precede that time is revision 11, written @10. Later writes up to the requested time may be missing. Snapshot A with --time now restores that state. ${BACK_UP}`,
+      `The last restore point that is known to precede that time is revision 11, written @10. Later writes up to the requested time may be missing. Snapshot A with --revision 11 restores that state. ${BACK_UP}`,
+    ]);
+  });
+
+  it('says how old the state can be while the follower is on time, and is refused once it is overdue', async () => {
+    await prod.idle(10, 20, { nextRecordBy: toMs(300) });
+    expect(await listUncertainties(20, 200)).toEqual([0, 180_000]);
+    await prod.backUp('B', 12, 250);
+    expect(await listUncertainties(200)).toEqual([180_000]);
+    prod.clock.now = at(301);
+    expect((await prod.resolve({ second: 200 }))[0]).toBe('moment.no-times');
+  });
+
+  it('is refused if the follower has died before it', async () => {
+    await prod.follow(10, [10], { nextRecordBy: toMs(100) });
+    prod.clock.now = at(101);
+    expect((await prod.resolve({ second: 15 }))[0]).toBe('A 11');
+    expect(await prod.resolve({ second: 50 })).toEqual([
+      'moment.doubtful',
+      containing('The follower has stored nothing since'),
+      containing('Revision 11 of snapshot A'),
     ]);
   });
 
@@ -223,15 +284,21 @@ describe('a time after the last stored write', () => {
     expect((await prod.resolve({ second: 100 }))[0]).toBe('moment.none');
   });
 
-  it('of a timeline has a warning until the next timeline begins', async () => {
+  it('of a timeline has a warning for five seconds, and is then refused until the next timeline begins', async () => {
     await prod.follow(10, [10]);
     await prod.backUp('B', 5, 100, { etcd: { timeline: 2 } });
     await prod.follow(5, [110, 120], { timeline: 2, connectedAt: toMs(100) });
     const warning =
       'the cluster was last seen at revision 11 at @10, and had another history by @100. Writes in between are not stored';
-    expect(await prod.resolve({ second: 50 })).toEqual(['A 11', warning]);
+    expect(await prod.resolve({ second: 15 })).toEqual(['A 11', warning]);
+    const refusal = (second: number): string[] => [
+      'moment.doubtful',
+      `the state at @${second} is not known: ${warning}`,
+      expect.stringMatching(/^Revision 11 of snapshot A .* Revision 5 of snapshot B/) as string,
+    ];
+    expect(await prod.resolve({ second: 16 })).toEqual(refusal(16));
     expect(await prod.resolve({ second: 115 })).toEqual(['B 6']);
-    expect(await prod.resolve({ second: 99, name: 'A' })).toEqual(['A 11', warning]);
+    expect(await prod.resolve({ second: 99, name: 'A' })).toEqual(refusal(99));
     expect((await prod.resolve({ second: 100, name: 'A' }))[0]).toBe('moment.ahead');
   });
 
@@ -240,7 +307,7 @@ describe('a time after the last stored write', () => {
     await prod.backUp('I', 3, 20, IMPORTED);
     await prod.follow(4, [80], { timeline: 2, connectedAt: toMs(70) });
     await prod.backUp('B', 5, 100, { etcd: { timeline: 2 } });
-    expect(await prod.resolve({ second: 50 })).toEqual(['A 11', containing('had another history by @80.')]);
+    expect(await prod.resolve({ second: 12 })).toEqual(['A 11', containing('had another history by @80.')]);
   });
 
   it('of a timeline without a change log is refused', async () => {
@@ -258,7 +325,10 @@ describe('a time after the last stored write', () => {
         lastUnambiguousId: prod.snapshots['A']!.id,
         etcd: { clusterId, timeline: 2 },
       });
-      expect(await prod.resolve({ second: 50 })).toEqual([
+      expect((await prod.resolve({ second: 50 }))[2]).toBe(
+        'Revision 10 of snapshot A has no later write, but can be up to 50.0 s older.',
+      );
+      expect(await prod.resolve({ second: 5 })).toEqual([
         'A 10',
         ...warnings,
         containing(`at @0, and ${change} by @100.`),
@@ -294,7 +364,9 @@ describe('a time between two snapshots', () => {
     await prod.backUp('I', 15, 60, IMPORTED);
     await prod.backUp('B', 20, 100);
     expect(await prod.resolve({ second: 70 })).toEqual(
-      refusal(`^${nameInstead('A', 0)} The store has no change log`),
+      refusal(
+        `^${nameInstead('A', 0)} Revision 20 of snapshot B can have later writes. The store has no change log`,
+      ),
     );
     expect(await prod.resolve({ second: 70, name: 'B' })).toEqual(refusal('The store has no change log'));
     expect((await prod.resolve({ second: 50 }))[1]).toContain('snapshot I holds no write times');
@@ -311,7 +383,9 @@ describe('a time between two snapshots', () => {
       `${nameInstead('A', 0)} If the store's clock was right, name snapshot B without a time.`,
     ]);
     expect((await prod.resolve({ second: 59 }))[1]).toContain('snapshot B holds no write times');
-    expect((await prod.resolve({ second: 100 }))[0]).toBe('B 20');
+    expect((await prod.resolve({ second: 100 }))[2]).toContain(
+      'Revision 20 of snapshot B has no later write, but can be up to 40.0 s older',
+    );
   });
 });
 
@@ -325,7 +399,7 @@ describe('a time in a damaged part of the change log', () => {
       'moment.ahead',
       `@${second} cannot be restored: the part of the change log with revisions 12 to 13 is missing`,
       expect.stringMatching(
-        `is revision 11${written}\\. .* Snapshot A with --time now .* shows how to repair the change log\\.$`,
+        `is revision 11${written}\\. .* Snapshot A with --revision 11 .* shows how to repair the change log\\.$`,
       ) as string,
     ];
     expect(await prod.resolve({ second: 25 })).toEqual(refusal(25, ', written @10'));

@@ -1,12 +1,12 @@
 /*
  * Resolves `--time T`, in the timeline on which the cluster was last seen before T.
  *
- * Invariant: the result has no warning only if a follower was watching at T, or a snapshot or a Kubernetes lease dates the revision to
- * within seconds of it.
+ * Invariant: the result includes no write after T, and says how much earlier its state can be. Beyond a few seconds, T is refused, unless
+ * a running follower has yet to store that time.
  */
 import {
-  CLOCK_MARGIN_MS,
   createReplayPlanner,
+  type Cluster,
   type HistoryPiece,
   ignoreObjectError,
   getLastRevision,
@@ -16,7 +16,7 @@ import {
   type StoredHistory,
   type Timeline,
 } from '@etcd-kloset/kloset';
-import { sharesClusterIdOrPeerUrl } from '@etcd-kloset/change-log';
+import { MAX_TIME_UNCERTAINTY_MS, sharesClusterIdOrPeerUrl } from '@etcd-kloset/change-log';
 import { requireUnambiguousLatest } from '@etcd-kloset/restore';
 import { findAbandonedPeriods, findAbandonedSegments } from './abandoned-etcd.ts';
 import {
@@ -32,9 +32,20 @@ import { findRevisionByLeaseRenewals } from './kubernetes-lease-renewal-times.ts
 import { listIntactAndRequestedSnapshots } from './resolve-newest-write.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { chooseBaseSnapshot, listIntactRanges, listRestoreRanges } from './restore-ranges.ts';
-import { COARSEST_STEP_MS, findStateAtTime, type StateAtTime } from './revision-at-time.ts';
+import {
+  COARSEST_STEP_MS,
+  findStateAtTime,
+  type RevisionAtTime,
+  type StateAtTime,
+} from './revision-at-time.ts';
 import { hasUsersOrRoles, listDifferingAttachments } from './snapshots-around-point.ts';
-import { buildUnrestorableTimeError } from './time-refusals.ts';
+import {
+  buildUncertainTimeError,
+  buildUnrestorableTimeError,
+  type PointAfterTime,
+  toPointAfterTime,
+} from './time-refusals.ts';
+import { measureTimeUncertainty } from './time-uncertainty.ts';
 
 /** The last state that is known from before the requested time. */
 export interface LastKnownState {
@@ -42,6 +53,13 @@ export interface LastKnownState {
   readonly state: StateAtTime;
   /** The base snapshot of the last known state, or undefined if the state cannot be restored. */
   readonly base: SnapshotSummary | undefined;
+}
+
+/** The best answer for a time. */
+interface Candidate {
+  readonly point: Resolved;
+  /** Set if the answer may be too old. */
+  readonly doubt: { readonly cause: string; readonly later: PointAfterTime | undefined } | undefined;
 }
 
 interface HistoryAtTime {
@@ -92,10 +110,12 @@ async function readHistoryAtTime(
   return { history, damagedIds, lastStateBeforeTime, isCovered };
 }
 
+/** @param allowsUncertainty turns the refusal of an uncertain time into a warning */
 export async function resolveRestorePointAtTime(
   namedSnapshot: NamedSnapshot,
   time: Date,
   signal: AbortSignal | undefined,
+  allowsUncertainty = false,
 ): Promise<Resolved> {
   const { cluster, summary, isLatest } = namedSnapshot;
   const allSnapshots = await listIntactAndRequestedSnapshots(namedSnapshot);
@@ -111,11 +131,21 @@ export async function resolveRestorePointAtTime(
   const { history, damagedIds, lastStateBeforeTime } = all.isCovered ? all : listed;
   if (isLatest && lastStateBeforeTime !== undefined)
     await requireUnambiguousLatest({ cluster, summary: lastStateBeforeTime.timeline.snapshots.at(-1)! });
+  const requireCertain = ({ point, doubt }: Candidate): Resolved => {
+    if (doubt === undefined) return point;
+    const refusal = buildUncertainTimeError(time, point, doubt);
+    if (!allowsUncertainty) throw refusal;
+    return { ...point, warnings: [`${refusal.message}. Revision ${point.revision!} is used`] };
+  };
   if (lastStateBeforeTime?.base !== undefined && lastStateBeforeTime.state.isContinued)
-    return toRestorePoint(
-      lastStateBeforeTime.base,
-      lastStateBeforeTime.state,
-      findUncertainRevisionWarning(history, lastStateBeforeTime, time),
+    return requireCertain(
+      toCandidate(
+        history,
+        damagedIds,
+        lastStateBeforeTime,
+        time,
+        findUnwatchedWarning(lastStateBeforeTime, time),
+      ),
     );
 
   const snapshotsAfterTime = isLatest
@@ -134,41 +164,30 @@ export async function resolveRestorePointAtTime(
     await requireUnambiguousLatest({ cluster, summary: snapshotAfterTime });
   const canUseLeaseRenewals =
     snapshotAfterTime !== undefined && (snapshotAfterTime.lastUnambiguousId === undefined || !isLatest);
-  const timelineEndWarning =
-    lastStateBeforeTime?.base && findTimelineEndWarning(history, lastStateBeforeTime, time);
+  const timelineEnd =
+    lastStateBeforeTime?.base && (await describeTimelineEnd(cluster, history, lastStateBeforeTime, time));
   const renewalLookupPromise = canUseLeaseRenewals
     ? findRevisionByLeaseRenewals(cluster, snapshotAfterTime, time, signal)
     : Promise.resolve(undefined);
-  const estimateOrOldestRenewal = await (timelineEndWarning === undefined
+  const estimateOrOldestRenewal = await (timelineEnd === undefined
     ? renewalLookupPromise
     : ignoreObjectError(renewalLookupPromise, signal));
-  const revisionEstimateFromLeases =
-    estimateOrOldestRenewal instanceof Date ? undefined : estimateOrOldestRenewal;
-  if (
-    revisionEstimateFromLeases !== undefined &&
-    +time - +revisionEstimateFromLeases.written <= CLOCK_MARGIN_MS
-  )
-    return {
-      snapshot: snapshotAfterTime!.id,
-      revision: revisionEstimateFromLeases.revision,
-      at: revisionEstimateFromLeases,
-      warnings: [],
-    };
-  if (timelineEndWarning !== undefined)
-    return toRestorePoint(lastStateBeforeTime!.base!, lastStateBeforeTime!.state, timelineEndWarning);
-  if (
-    revisionEstimateFromLeases !== undefined &&
-    +revisionEstimateFromLeases.written >=
-      +(lastStateBeforeTime?.base === undefined ? 0 : lastStateBeforeTime.state.written)
-  ) {
-    const warning = `the last write with a known time before ${time.toISOString()} was at ${revisionEstimateFromLeases.written.toISOString()}. Later writes up to the requested time are left out`;
-    return {
-      snapshot: snapshotAfterTime!.id,
-      revision: revisionEstimateFromLeases.revision,
-      at: revisionEstimateFromLeases,
-      warnings: [warning],
-    };
+  const fromRenewals =
+    estimateOrOldestRenewal === undefined || estimateOrOldestRenewal instanceof Date
+      ? undefined
+      : toRenewalCandidate(snapshotAfterTime!, estimateOrOldestRenewal, time);
+  if (fromRenewals !== undefined && fromRenewals.doubt === undefined) return fromRenewals.point;
+  if (timelineEnd !== undefined) {
+    const { warning, isPending } = timelineEnd;
+    const candidate = toCandidate(history, damagedIds, lastStateBeforeTime!, time, warning);
+    return isPending ? candidate.point : requireCertain(candidate);
   }
+  if (
+    fromRenewals !== undefined &&
+    +fromRenewals.point.at!.written >=
+      +(lastStateBeforeTime?.base === undefined ? 0 : lastStateBeforeTime.state.written)
+  )
+    return requireCertain(fromRenewals);
   throw await buildUnrestorableTimeError({
     namedSnapshot,
     time,
@@ -221,13 +240,17 @@ function findLastKnownState(
   return {
     timeline,
     state,
-    base: chosenBase && preferBaseBeforeTime(chosenBase, bestCandidate, time, damagedIds),
+    base:
+      chosenBase &&
+      (!isLatest && wasTakenAtOrBefore(summary, time)
+        ? summary
+        : preferBaseBeforeTime(chosenBase, bestCandidate, time, damagedIds)),
   };
 }
 
 /**
  * Changes to users, alarms and files do not raise the revision, so a snapshot of the right revision can still have
- * changes from after the requested time. If it may, the last snapshot before that time is used instead.
+ * changes from after the requested time, or lack earlier ones. If it may, the last snapshot before that time is used instead.
  */
 function preferBaseBeforeTime(
   base: SnapshotSummary,
@@ -235,11 +258,11 @@ function preferBaseBeforeTime(
   time: Date,
   damagedIds: ReadonlySet<string>,
 ): SnapshotSummary {
-  if (getLastRevision(base) !== revision || wasTakenAtOrBefore(base, time)) return base;
+  if (getLastRevision(base) !== revision) return base;
   const earlier = timeline.snapshots.findLast(
     (each) => wasTakenAtOrBefore(each, time) && each.revision <= revision && !damagedIds.has(each.id),
   );
-  if (earlier === undefined) return base;
+  if (earlier === undefined || (wasTakenAtOrBefore(base, time) && earlier.id < base.id)) return base;
   const mayDiffer =
     [earlier, base].some(hasUsersOrRoles) ||
     base.etcd.alarms.length > 0 ||
@@ -250,39 +273,24 @@ function preferBaseBeforeTime(
     : base;
 }
 
-function findUncertainRevisionWarning(
-  { timelines }: StoredHistory,
-  { timeline, state: { revision, uncertainUpTo: lastPossibleRevision, seenAtMs } }: LastKnownState,
-  time: Date,
-): string | undefined {
-  if (lastPossibleRevision !== undefined) {
-    // A paused follower receives some of the last writes of a timeline long after its end, and misses the others.
-    const nextTimeline = timelines
-      .slice(timelines.indexOf(timeline) + 1)
-      .find((each) => !isImportedFileTimeline(each));
-    const isTimeAfterTimelineEnd =
-      nextTimeline !== undefined && getObservationTimeMs(findNewestSnapshotOrSegment(timeline)) < +time;
-    const possibleStatesText = isTimeAfterTimelineEnd
-      ? `at revision ${revision} or a later one then, or already on timeline ${nextTimeline.number}`
-      : `between revisions ${revision} and ${lastPossibleRevision} then`;
-    return (
-      `the write times around ${time.toISOString()} are uncertain: the cluster was ${possibleStatesText}. ` +
-      `Revision ${revision} is used, because it includes no later write`
-    );
-  }
-  if (+time - seenAtMs <= COARSEST_STEP_MS) return undefined;
-  return `the change log does not show that a follower was watching at ${time.toISOString()}. The cluster was at revision ${revision} before and after that time, but a restore in between could have undone other writes`;
+function findUnwatchedWarning({ state }: LastKnownState, time: Date): string | undefined {
+  if (state.uncertainUpTo !== undefined || +time - state.seenAtMs <= COARSEST_STEP_MS) return undefined;
+  return `the change log does not show that a follower was watching at ${time.toISOString()}. The cluster was at revision ${state.revision} before and after that time, but a restore in between could have undone other writes`;
 }
 
-/** Returns a warning if the last state of a timeline is the best answer for a time after it. */
-function findTimelineEndWarning(
+/**
+ * Describes the last state of a timeline, if that is the best answer for a time after it.
+ *
+ * @returns `isPending` if a follower that is not overdue has yet to store that time
+ */
+async function describeTimelineEnd(
+  { store }: Cluster,
   { timelines }: StoredHistory,
   { timeline, state }: LastKnownState,
   time: Date,
-): string | undefined {
-  const newestSnapshotOrSegment = findNewestSnapshotOrSegment(timeline);
-  if (isImportedFileTimeline(timeline) || getLastRevision(newestSnapshotOrSegment) > state.revision)
-    return undefined;
+): Promise<{ readonly warning: string; readonly isPending: boolean } | undefined> {
+  if (isImportedFileTimeline(timeline)) return undefined;
+  const hasLaterRevision = getLastRevision(findNewestSnapshotOrSegment(timeline)) > state.revision;
   const lastSeenText = `the cluster was last seen at revision ${state.revision} at ${new Date(state.seenAtMs).toISOString()}`;
   const abandoned: ReadonlySet<HistoryPiece> = findAbandonedSegments(timelines);
   const nextTimelineObservation = timelines
@@ -298,30 +306,68 @@ function findTimelineEndWarning(
     .filter(({ atMs }) => atMs > state.seenAtMs)
     .sort((a, b) => a.atMs - b.atMs)[0];
   if (nextTimelineObservation === undefined) {
-    const isBeforeFollowerDeadline = +time <= +(findFollowerLiveness(timeline.segments)?.nextRecordBy ?? 0);
-    return isBeforeFollowerDeadline
-      ? `${lastSeenText}. If it was written to since, the follower has not stored that yet`
-      : undefined;
+    const deadlineMs = +(findFollowerLiveness(timeline.segments)?.nextRecordBy ?? 0);
+    if (+time > deadlineMs || timeline.segments.some(({ to }) => to > state.revision)) return undefined;
+    const isPending = +(await store.storage.now()) <= deadlineMs;
+    if (hasLaterRevision && !isPending) return undefined;
+    const followerText = isPending
+      ? 'If it was written to since, the follower has not stored that yet'
+      : 'The follower has stored nothing since';
+    return { warning: `${lastSeenText}. ${followerText}`, isPending };
   }
   const isEndingKnown =
     timeline.segments.length > 0 || nextTimelineObservation.first.lastUnambiguousId !== undefined;
-  if (!isEndingKnown || +time >= nextTimelineObservation.atMs) return undefined;
+  if (hasLaterRevision || !isEndingKnown || +time >= nextTimelineObservation.atMs) return undefined;
   const isOtherCluster =
     nextTimelineObservation.first.lastUnambiguousId !== undefined &&
     !sharesClusterIdOrPeerUrl(timeline.snapshots.at(-1)!, nextTimelineObservation.first);
   const historyChangeText = isOtherCluster ? 'another cluster had its name' : 'had another history';
-  return `${lastSeenText}, and ${historyChangeText} by ${new Date(nextTimelineObservation.atMs).toISOString()}. Writes in between are not stored`;
+  const warning = `${lastSeenText}, and ${historyChangeText} by ${new Date(nextTimelineObservation.atMs).toISOString()}. Writes in between are not stored`;
+  return { warning, isPending: false };
 }
 
-function toRestorePoint(
-  base: SnapshotSummary,
-  { revision, written, next, uncertainUpTo }: StateAtTime,
+function toCandidate(
+  { timelines }: StoredHistory,
+  damagedIds: ReadonlySet<string>,
+  { timeline, state, base }: LastKnownState,
+  time: Date,
   warning: string | undefined,
-): Resolved {
-  return {
-    snapshot: base.id,
+): Candidate {
+  const { revision, written, next, uncertainUpTo } = state;
+  const { totalMs, unobservedMs, movedAfter } = measureTimeUncertainty(timeline, revision, time);
+  const point = {
+    snapshot: base!.id,
     revision,
-    at: { revision, written, next, uncertainUpTo },
+    at: { revision, written, next, uncertainUpTo, uncertaintyMs: totalMs },
     warnings: warning === undefined ? [] : [warning],
   };
+  if (unobservedMs <= MAX_TIME_UNCERTAINTY_MS) return { point, doubt: undefined };
+
+  const laterBase =
+    uncertainUpTo === undefined || movedAfter !== undefined
+      ? undefined
+      : chooseBaseSnapshot(listIntactRanges(timeline, damagedIds), uncertainUpTo);
+  const nextSnapshot = timelines
+    .filter((each) => !isImportedFileTimeline(each))
+    .flatMap(({ snapshots }) => snapshots)
+    .filter((each) => !wasTakenAtOrBefore(each, time) && !damagedIds.has(each.id))
+    .sort((a, b) => getObservationTimeMs(a) - getObservationTimeMs(b))[0];
+  const later =
+    laterBase === undefined
+      ? toPointAfterTime(nextSnapshot)
+      : { snapshot: laterBase.id, revision: uncertainUpTo! };
+  const cause =
+    movedAfter === undefined
+      ? (warning ?? `the writes after revision ${revision} have no exact times`)
+      : `the endpoints were moved to another etcd at some time after ${movedAfter.toISOString()}`;
+  return { point, doubt: { cause, later } };
+}
+
+function toRenewalCandidate(snapshot: SnapshotSummary, renewal: RevisionAtTime, time: Date): Candidate {
+  const { revision, written, uncertainUpTo } = renewal;
+  const uncertaintyMs = uncertainUpTo === undefined ? 0 : +time - +written;
+  const point = { snapshot: snapshot.id, revision, at: { ...renewal, uncertaintyMs }, warnings: [] };
+  if (uncertaintyMs <= MAX_TIME_UNCERTAINTY_MS) return { point, doubt: undefined };
+  const cause = `the last earlier write with a known time was at ${written.toISOString()}`;
+  return { point, doubt: { cause, later: { snapshot: snapshot.id, revision: uncertainUpTo! } } };
 }

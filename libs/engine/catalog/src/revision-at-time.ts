@@ -22,6 +22,10 @@ export interface RevisionAtTime {
   readonly next: Date | undefined;
   /** Set if write times are uncertain: at the requested time, the cluster was somewhere between `revision` and this revision. */
   readonly uncertainUpTo?: number | undefined;
+  /** Set for a requested time: the revision may have been replaced by a later one up to this many milliseconds before it. */
+  readonly uncertaintyMs?: number | undefined;
+  /** Set for the newest stored write, if a follower has watched its timeline. */
+  readonly followerSeenAt?: Date | undefined;
 }
 
 /** The state of the cluster at a requested time, according to one timeline. */

@@ -43,21 +43,31 @@ describe('a time without a change log', () => {
   ];
   const backUp = (changes: SnapshotChanges = {}): Promise<void> =>
     prod.backUpRows('B', rows, 100, { ...KUBERNETES, compactRevision: 11, ...changes });
-  const leftOut = (second: number, written: number): string =>
-    `the last write with a known time before @${second} was at @${written}. Later writes up to the requested time are left out`;
 
-  it('is dated by the renewals of leases, with a warning after three seconds', async () => {
+  it('is dated by the renewals of leases, and is refused five seconds after the last one', async () => {
     await backUp();
     expect(await prod.resolve({ second: 20 })).toEqual(['B 11']);
-    expect(await prod.resolve({ second: 33, name: 'B' })).toEqual(['B 12']);
-    expect(await prod.resolve({ second: 33.001 })).toEqual(['B 12', leftOut(33.001, 30)]);
-    expect(await prod.resolve({ second: 90 })).toEqual(['B 18', leftOut(90, 50)]);
+    expect(await prod.resolve({ second: 35, name: 'B' })).toEqual(['B 12']);
+    expect(await prod.resolve({ second: 35.001 })).toEqual([
+      'moment.doubtful',
+      containing('the last earlier write with a known time was at @30'),
+      expect.stringMatching(/^Revision 12 of snapshot B .* Revision 16 of snapshot B/),
+    ]);
+    // No other revision is possible at these times.
+    expect(await prod.resolve({ second: 29 })).toEqual(['B 11']);
+    expect(await prod.resolve({ second: 90 })).toEqual(['B 18']);
     const point = await resolveRestorePoint(prod.cluster, {
       reference: 'latest',
       cluster: 'prod',
       time: at(31),
     });
-    expect(point.at).toEqual({ revision: 12, written: at(30), next: at(40) });
+    expect(point.at).toEqual({
+      revision: 12,
+      written: at(30),
+      next: at(40),
+      uncertainUpTo: 16,
+      uncertaintyMs: 1000,
+    });
   });
 
   it('is refused if etcd had compacted it', async () => {
@@ -76,12 +86,12 @@ describe('a time without a change log', () => {
     await prod.backUp('A', 5, 0);
     expect(await prod.resolve({ second: 10 })).toEqual([
       ...refusal,
-      'The last snapshot before that time is A of @0: name it instead, without a time.',
+      'The last snapshot before that time is A of @0, with revision 5: name it instead, without a time. Revision 18 of snapshot B can have later writes.',
     ]);
   });
 
   it.each([
-    [50, 'B 18'],
+    [50, 'moment.doubtful'],
     [51, 'moment.no-times'],
   ])('does not use a renewal that is older than a snapshot at second %i', async (second, result) => {
     await prod.backUpRows('A', rows, second);
@@ -94,12 +104,16 @@ describe('a time without a change log', () => {
     await prod.follow(50, [10]);
     await backUp({ etcd: { timeline: 2 } });
     expect(await prod.resolve({ second: 41 })).toEqual(['B 17']);
-    expect(await prod.resolve({ second: 45 })).toEqual(['A 51', containing('had another history')]);
+    expect(await prod.resolve({ second: 39 })).toEqual([
+      'moment.doubtful',
+      containing('had another history'),
+      containing('Revision 51 of snapshot A'),
+    ]);
   });
 
   it('uses the renewals of a snapshot that may be from another cluster only if that is named', async () => {
     await backUp({ lastUnambiguousId: await prod.backUp('A', 50, 25), etcd: { clusterId: 'c2' } });
-    expect((await prod.resolve({ second: 41 }))[0]).toBe('A 50');
+    expect((await prod.resolve({ second: 41 }))[2]).toContain('Revision 50 of snapshot A');
     expect((await prod.resolve({ second: 21 }))[0]).toBe('moment.no-times');
     expect((await prod.resolve({ second: 41, name: 'B' }))[0]).toBe('B 17');
   });

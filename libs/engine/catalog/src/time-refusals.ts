@@ -1,16 +1,19 @@
 /* Explains why a time cannot be restored. Each refusal names the cause that the store shows, and the nearest restore point. */
+import { offerPoint } from '@etcd-kloset/errors';
 import {
   recordsEtcdHistory,
   listSegmentObjects,
   ignoreObjectError,
+  getLastRevision,
   getObservationTimeMs,
   type SnapshotSummary,
   type StoredHistory,
 } from '@etcd-kloset/kloset';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
+import { formatDuration } from '@etcd-kloset/timing';
 import { listChangeLogDamage } from './change-log-damage.ts';
 import { findCurrentTimeline } from './current-timeline.ts';
-import { type NamedSnapshot } from './resolve-restore-point.ts';
+import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { type LastKnownState } from './resolve-time.ts';
 import { chooseBaseSnapshot, listIntactRanges } from './restore-ranges.ts';
 
@@ -26,14 +29,64 @@ interface UnresolvedTime {
   readonly oldestRenewal: Date | undefined;
 }
 
+/** A restore point that has every write up to a requested time, and possibly later ones. */
+export interface PointAfterTime {
+  readonly snapshot: string;
+  readonly revision: number;
+}
+
+/** A snapshot from after a data loss, of another cluster or of a corrupt member is not offered. */
+export function toPointAfterTime(snapshot: SnapshotSummary | undefined): PointAfterTime | undefined {
+  if (snapshot === undefined || snapshot.lastUnambiguousId !== undefined || snapshot.proof === 'mismatch')
+    return undefined;
+  return { snapshot: snapshot.id, revision: getLastRevision(snapshot) };
+}
+
+/** Refuses a time whose best answer may be too old, and offers the restore points on both sides of it. */
+export function buildUncertainTimeError(
+  time: Date,
+  { snapshot, at }: Resolved,
+  { cause, later }: { readonly cause: string; readonly later: PointAfterTime | undefined },
+): SnapshotOperationError {
+  const { revision, uncertaintyMs = 0 } = at!;
+  return new SnapshotOperationError(
+    'moment.doubtful',
+    `the state at ${time.toISOString()} is not known: ${cause}`,
+    {
+      advice:
+        `Revision ${revision} of snapshot ${snapshot} has no later write, but can be up to ${formatDuration(uncertaintyMs)} older. ${describePointAfterTime(later)}`.trim(),
+      context: { snapshot, time: time.toISOString(), ...offerPoint({ snapshot, revision }, later) },
+    },
+  );
+}
+
+function describePointAfterTime(point: PointAfterTime | undefined): string {
+  return point === undefined
+    ? ''
+    : `Revision ${point.revision} of snapshot ${point.snapshot} can have later writes.`;
+}
+
 export async function buildUnrestorableTimeError(
   unresolved: UnresolvedTime,
 ): Promise<SnapshotOperationError> {
   const { namedSnapshot, time, history, snapshotAfterTime, oldestRenewal } = unresolved;
   const { cluster, summary, isLatest } = namedSnapshot;
   const requestedTime = time.toISOString();
-  const errorContext = { snapshot: (snapshotAfterTime ?? summary).id, time: requestedTime };
-  const nearestPointAdvice = describeNearestRestorePoint(unresolved);
+  const { lastKnownState, damagedIds } = unresolved;
+  const earlier = lastKnownState && findLastRestorableRevision(lastKnownState, damagedIds);
+  const later = earlier && toPointAfterTime(snapshotAfterTime);
+  const oldestSnapshot = findOldestSnapshotIfAfterTime(unresolved);
+  const offered =
+    earlier === undefined
+      ? oldestSnapshot && { snapshot: oldestSnapshot.id }
+      : { snapshot: earlier.base.id, revision: earlier.revision };
+  const errorContext = {
+    snapshot: (snapshotAfterTime ?? summary).id,
+    time: requestedTime,
+    ...(offered && offerPoint(offered, later)),
+  };
+  const nearestPointAdvice =
+    `${describeNearestRestorePoint(unresolved)} ${describePointAfterTime(later)}`.trim();
   const buildRefusalError = (
     code: SnapshotOperationError['code'],
     message: string,
@@ -61,7 +114,6 @@ export async function buildUnrestorableTimeError(
       `${requestedTime} cannot be restored, because the clocks disagreed: snapshot ${misdatedSnapshot.id} was taken at ${new Date(getObservationTimeMs(misdatedSnapshot)).toISOString()} by the store's clock, but at ${misdatedSnapshot.time} by its host's clock`,
       `If the store's clock was right, name snapshot ${misdatedSnapshot.id} without a time.`,
     );
-  const oldestSnapshot = findOldestSnapshotIfAfterTime(unresolved);
   const oldestSnapshotAdvice =
     oldestSnapshot &&
     `The oldest snapshot is ${oldestSnapshot.id} of ${oldestSnapshot.time}: name it instead, without a time.`;
@@ -162,13 +214,13 @@ function describeNearestRestorePoint({ lastKnownState, damagedIds }: UnresolvedT
   if (nearestPoint === undefined) return '';
   const { base, revision } = nearestPoint;
   if (revision === Math.max(1, base.revision))
-    return `The last snapshot before that time is ${base.id} of ${base.time}: name it instead, without a time.`;
+    return `The last snapshot before that time is ${base.id} of ${base.time}, with revision ${revision}: name it instead, without a time.`;
   const writeTimeSuffix =
     revision === lastKnownState!.state.revision
       ? `, written ${lastKnownState!.state.written.toISOString()}`
       : '';
   return (
     `The last restore point that is known to precede that time is revision ${revision}${writeTimeSuffix}. Later writes up to the requested time may be missing. ` +
-    `Snapshot ${base.id} with ${revision > base.revision ? '--time now' : `--revision ${revision}`} restores that state.`
+    `Snapshot ${base.id} with --revision ${revision} restores that state.`
   );
 }

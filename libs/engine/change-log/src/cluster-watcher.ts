@@ -9,9 +9,11 @@ import { waitUntilEndpointsMove } from './endpoint-monitor.ts';
 import { HashRecorder } from './hash-recorder.ts';
 import { LeaseRequests } from './lease-ttls.ts';
 import { startLiveKeyCounter } from './live-key-counter.ts';
+import { UserChangeSnapshots } from './user-change-snapshots.ts';
 import { WatchBacklog } from './watch-backlog.ts';
 import { ContactMonitor } from './watch-delay-detector.ts';
 import { detectWatchGaps } from './watch-gaps.ts';
+import { MAX_TIME_UNCERTAINTY_MS, WriteDelayMeter } from './write-delay-meter.ts';
 
 /** A small HTTP/2 window, so that etcd holds back its responses while the store is unavailable. */
 const WINDOW_BYTES = 128 * 1024;
@@ -27,17 +29,24 @@ export class ClusterWatcher {
   readonly #state: FollowerState;
   readonly #chainManager: ChainManager;
   readonly #fail: (error: unknown) => void;
-  #chainHashRecorder: { readonly chain: Chain; readonly recorder: HashRecorder } | undefined;
+  readonly #userChangeSnapshots: UserChangeSnapshots;
+  #ofChain:
+    | { readonly chain: Chain; readonly hashRecorder: HashRecorder; readonly delayMeter: WriteDelayMeter }
+    | undefined;
   #connectionAbortController = new AbortController();
   #isDisconnected = false;
-  /** The last time at which the follower had received every write, in milliseconds since 1970. */
-  #upToDateAt: number | undefined;
 
   constructor(options: FollowOptions, state: FollowerState, fail: (error: unknown) => void) {
     this.#options = options;
     this.#state = state;
     this.#fail = fail;
     this.#chainManager = new ChainManager(options, state, fail);
+    this.#userChangeSnapshots = new UserChangeSnapshots(options, fail);
+  }
+
+  /** Waits for a running snapshot, which the follower's signal aborts. */
+  waitUntilIdle(): Promise<void> {
+    return this.#userChangeSnapshots.waitUntilIdle();
   }
 
   /** Ends the watch, so that etcd is compared with the store again. */
@@ -53,16 +62,19 @@ export class ClusterWatcher {
       try {
         const connectionOptions = await loadConnection(this.#options);
         const client = await connectEtcd({ ...connectionOptions, windowBytes: WINDOW_BYTES, signal });
-        const contactMonitor = new ContactMonitor(this.#state.clock);
-        const stopEndpointMonitor = this.#reconnectWhenEndpointsMove(client, connectionOptions);
+        const contactMonitor = new ContactMonitor();
+        const closeController = new AbortController();
+        const openSignal = AbortSignal.any([signal, closeController.signal]);
+        this.#reconnectWhenEndpointsMove(client, connectionOptions, openSignal);
         try {
           await this.#watchAndQueueRevisions(
             client,
             await chainManager.continueOrStartChain(client),
             contactMonitor,
+            openSignal,
           );
         } finally {
-          stopEndpointMonitor();
+          closeController.abort();
           contactMonitor.stop();
           client.close();
         }
@@ -93,14 +105,13 @@ export class ClusterWatcher {
     }
   }
 
-  /** @returns a function that stops the monitor */
-  #reconnectWhenEndpointsMove(client: EtcdClient, connection: EtcdConnection): () => void {
-    const stopController = new AbortController();
-    const signal = AbortSignal.any([this.#options.signal, stopController.signal]);
+  #reconnectWhenEndpointsMove(client: EtcdClient, connection: EtcdConnection, signal: AbortSignal): void {
     if (this.#options.endpointCheckIntervalMs !== Infinity)
       waitUntilEndpointsMove(client, connection, this.#options, signal).then(
-        () => {
+        (msSinceConfirmation) => {
           if (signal.aborted) return;
+          const { pendingSegments, clock } = this.#state;
+          pendingSegments.recordEndpointMove(clock.getStoreTimeMs() - msSinceConfirmation);
           this.#options.warn?.('the endpoints now lead to another etcd, so continuous backup moves there');
           this.reconnect();
         },
@@ -108,7 +119,6 @@ export class ClusterWatcher {
           if (!signal.aborted) this.#fail(error);
         },
       );
-    return () => stopController.abort();
   }
 
   /** Returns when the chain cannot be continued. */
@@ -116,17 +126,20 @@ export class ClusterWatcher {
     client: EtcdClient,
     chain: Chain,
     contactMonitor: ContactMonitor,
+    openSignal: AbortSignal,
   ): Promise<void> {
     const { pendingSegments, storedUntilTracker, clock } = this.#state;
     const signal = AbortSignal.any([this.#options.signal, this.#connectionAbortController.signal]);
     const { receivedRevisions } = chain;
-    if (this.#chainHashRecorder?.chain !== chain) {
-      this.#chainHashRecorder = { chain, recorder: new HashRecorder(this.#options, pendingSegments) };
-      this.#upToDateAt = undefined;
-    }
-    const { recorder: hashRecorder } = this.#chainHashRecorder;
+    if (this.#ofChain?.chain !== chain)
+      this.#ofChain = {
+        chain,
+        hashRecorder: new HashRecorder(this.#options, pendingSegments),
+        delayMeter: new WriteDelayMeter(),
+      };
+    const { hashRecorder, delayMeter } = this.#ofChain;
     const backlog = new WatchBacklog();
-    const extendBacklog = (): Promise<number> => backlog.extend(() => client.linearizableRevision());
+    const extendBacklog = (): Promise<number> => backlog.extend(() => delayMeter.readRevision(client));
     const recordWatchStart = async (): Promise<void> => {
       contactMonitor.recordWatchStart();
       const revisionRequestedAtMs = clock.getStoreTimeMs();
@@ -136,6 +149,7 @@ export class ClusterWatcher {
     const startRevision = BigInt(receivedRevisions.revision + 1);
     const countLiveKeys = await startLiveKeyCounter(client, startRevision);
     await recordWatchStart();
+    void delayMeter.probeUntilAborted(client, openSignal);
     if (this.#isDisconnected)
       this.#options.note?.(`continuous backup has resumed at revision ${startRevision}`);
     this.#isDisconnected = false;
@@ -146,13 +160,12 @@ export class ClusterWatcher {
       signal,
       onClusterRevision: (revision, time) => {
         contactMonitor.recordEtcdResponse();
+        this.#userChangeSnapshots.snapshotIfUsersChanged(client, chain);
         storedUntilTracker.recordClusterRevision(Number(revision), time);
         const revisionReportAgeMs = Date.now() - time.getTime();
         if (revisionReportAgeMs < 0 || revisionReportAgeMs > MAX_REPORT_AGE_MS) return;
         backlog.recordReport(Number(revision), revisionReportAgeMs);
         pendingSegments.recordClusterRevision(Number(revision), clock.getStoreTimeMs() - revisionReportAgeMs);
-        if (Number(revision) === receivedRevisions.revision)
-          this.#upToDateAt = clock.getLaterOfHostAndStoreMs() - revisionReportAgeMs;
       },
       onMemberChange: ({ name, id }, cause) =>
         this.#options.warn?.(`continuous backup has moved to the member ${name || id}: ${cause.message}`),
@@ -170,14 +183,13 @@ export class ClusterWatcher {
       if (gap !== undefined) return this.#endChainAtGap(chain, Number(gap.after), Number(gap.before));
       if (rows.length === 0) continue;
       receivedRevisions.add(revisionWithRows);
-      const contactLostAt = contactMonitor.takeContactLossTime();
+      const wasContactLost = contactMonitor.takeContactLoss();
       const receivedAtMs = clock.getLaterOfHostAndStoreMs();
-      const mayBeDelayedByContactLoss = contactLostAt !== undefined || contactMonitor.isDraining;
+      const mayBeDelayedByContactLoss = wasContactLost || contactMonitor.isDraining;
       const isInBacklog = backlog.includes(receivedRevisions.revision);
-      const wasReceivedLate = mayBeDelayedByContactLoss || isInBacklog;
-      if (contactLostAt !== undefined && !isInBacklog) this.#upToDateAt = contactLostAt;
-      const notBeforeMs = this.#upToDateAt;
-      if (!wasReceivedLate) this.#upToDateAt = receivedAtMs;
+      const maxDelayMs = delayMeter.measureMaxDelayMs(receivedRevisions.revision);
+      const wasReceivedLate =
+        mayBeDelayedByContactLoss || isInBacklog || (maxDelayMs ?? Infinity) > MAX_TIME_UNCERTAINTY_MS;
       const { liveKeys, liveNodes } = countLiveKeys(revisionWithRows);
       pendingSegments.addRevision(
         revisionWithRows,
@@ -187,7 +199,7 @@ export class ClusterWatcher {
           liveKeys,
           liveNodes,
           clockErrorMs: clock.getClockSkewMs(),
-          notBeforeMs,
+          notBeforeMs: maxDelayMs === undefined ? undefined : receivedAtMs - maxDelayMs,
         },
         leaseTtlRequester.requestTtlsOfNewLeases(rows),
         leaseEndDetector.detectLeaseEndDeletion(revisionWithRows),
@@ -200,7 +212,7 @@ export class ClusterWatcher {
           receivedRevisions.revision,
           contactMonitor.createUninterruptedCheck(),
         );
-      if (contactLostAt !== undefined || pendingSegments.isFull) {
+      if (wasContactLost || pendingSegments.isFull) {
         await pendingSegments.waitForSpace(signal);
         await extendBacklog();
         contactMonitor.beginBacklogDrainPeriod();

@@ -16,6 +16,7 @@ const CHECK_INTERVAL_MS = 20_000;
  * follower may have moved to another member of the same cluster.
  *
  * @param connection the settings with which `watched` was opened
+ * @returns how many milliseconds ago the endpoints last led to `watched`
  * @throws the signal's reason
  */
 export async function waitUntilEndpointsMove(
@@ -23,20 +24,24 @@ export async function waitUntilEndpointsMove(
   connection: EtcdConnection,
   options: Pick<FollowOptions, 'connection' | 'endpointCheckIntervalMs'>,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<number> {
   const { endpointCheckIntervalMs = CHECK_INTERVAL_MS } = options;
   // Loading the settings can read the store, so it is repeated only after a failure. The new etcd may need other credentials.
   let settings: EtcdConnection | undefined = connection;
+  let confirmedAt = performance.now();
   for (;;) {
     await sleep(endpointCheckIntervalMs, undefined, { signal });
     try {
       settings ??= await loadConnection(options);
+      const askedAt = performance.now();
       const reached = await connectEtcd({
         ...settings,
         signal,
         onUnreachable: undefined,
       });
-      if (!(await isSameEtcd(watched, reached).finally(() => reached.close()))) return;
+      if (!(await isSameEtcd(watched, reached).finally(() => reached.close())))
+        return Math.ceil(performance.now() - confirmedAt);
+      confirmedAt = askedAt;
     } catch (error) {
       signal.throwIfAborted();
       if (!isKlosetError(error)) throw error;

@@ -76,7 +76,7 @@ export async function followCluster(options: FollowOptions): Promise<void> {
   watcherEndedController.abort();
   await storeSegmentsPromise;
   pendingSegments.releaseBudget();
-  await extraSnapshotScheduler.waitUntilIdle();
+  await Promise.all([extraSnapshotScheduler.waitUntilIdle(), watcher.waitUntilIdle()]);
   failureController.signal.throwIfAborted();
 }
 

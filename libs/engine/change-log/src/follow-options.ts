@@ -30,7 +30,7 @@ export interface FollowOptions extends Pick<Observer, 'note' | 'warn'> {
    * @param revision that the snapshot must reach
    */
   readonly takeFullSnapshot: (revision: number) => Promise<Pick<SnapshotSummary, 'revision' | 'etcd'>>;
-  /** Keeps restores fast with further snapshots when the change log grows. Default: none are taken. */
+  /** Takes further snapshots when the change log grows or the users change. Default: only `takeFullSnapshot`, when the users change. */
   readonly extraBases?: ExtraBaseOptions | undefined;
   /** How often buffered changes are stored. */
   readonly everyMs: number;

@@ -28,3 +28,4 @@ export { type StoredUntil } from './stored-until-tracker.ts';
 export { verifyChangeLog, verifyReplayAgainstRecordedHashes } from './verify.ts';
 export { detectWatchGaps } from './watch-gaps.ts';
 export { PendingSegment } from './pending-segment.ts';
+export { MAX_TIME_UNCERTAINTY_MS } from './write-delay-meter.ts';

@@ -46,7 +46,7 @@ export interface Arrival {
   readonly isLate: boolean;
   /** See `FollowerClock.getClockSkewMs`. */
   readonly clockErrorMs?: number | undefined;
-  /** The last time before this revision at which the follower was up to date, if that is known. */
+  /** The revision was not written before this time, if that is known. */
   readonly notBeforeMs?: number | undefined;
   /** The number of live keys in the cluster after the revision, if that is known. */
   readonly liveKeys?: number | undefined;
@@ -60,7 +60,10 @@ interface BufferedRevision extends Arrival {
 }
 
 /** When the follower was in contact with etcd, and when it will store its next segment. */
-export type Liveness = Pick<SegmentDescription, 'connectedAt' | 'seenAt' | 'upToDateAt' | 'nextRecordBy'>;
+export type Liveness = Pick<
+  SegmentDescription,
+  'connectedAt' | 'seenAt' | 'upToDateAt' | 'nextRecordBy' | 'movedAfter'
+>;
 
 /** Consecutive revisions that will be stored as one segment. A segment without any is a heartbeat. */
 export class PendingSegment {
@@ -161,6 +164,10 @@ export class PendingSegment {
       (maxErrorMs, { clockErrorMs = 0 }) => Math.max(maxErrorMs, clockErrorMs),
       0,
     );
+    const maxDelayMs = this.revisions.reduce(
+      (maxMs, { atMs, notBeforeMs = -Infinity }) => Math.max(maxMs, atMs - notBeforeMs),
+      0,
+    );
     const leasesByRevision = new Map<number, DeletedLeases>();
     for (const { revision, deletedLeases } of this.revisions)
       if (deletedLeases !== undefined) leasesByRevision.set(revision, await deletedLeases);
@@ -176,6 +183,7 @@ export class PendingSegment {
       ]),
       writeTimes: encodeWriteTimes(reliableWriteTimes),
       notBefore: isLate ? this.revisions[0]!.notBeforeMs : undefined,
+      maxDelay: reliableWriteTimes.length > 0 && maxDelayMs < Infinity ? Math.ceil(maxDelayMs) : undefined,
       clockError: maxClockErrorMs === 0 ? undefined : Math.ceil(maxClockErrorMs),
       before: this.before?.firstRow,
       beforeLaterRows: this.before?.laterRows,

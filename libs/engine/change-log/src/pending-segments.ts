@@ -109,6 +109,13 @@ export class PendingSegments {
       this.#closeSegment(openSegment);
   }
 
+  /** Records that the endpoints began to lead to another etcd at some time after `movedAfter`. */
+  recordEndpointMove(movedAfter: number): void {
+    if (this.#openSegment === undefined || this.#contact.connectedAt === undefined) return;
+    this.#openSegment.liveness.movedAfter = movedAfter;
+    this.#closeSegment(this.#openSegment);
+  }
+
   /** Closes the last segment of a follower that was asked to stop. */
   closeSegmentAtShutdown(): void {
     if (this.#openSegment === undefined || this.#contact.connectedAt === undefined) return;

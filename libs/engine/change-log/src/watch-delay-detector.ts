@@ -1,5 +1,3 @@
-import { type FollowerClock } from './follower-clock.ts';
-
 const TICK_MS = 500;
 /** A timer that is this late shows that the process was paused. */
 export const PAUSED_MS = 2_000;
@@ -9,19 +7,14 @@ const CUT_MS = 13_000;
 /** How long the messages that were buffered during a pause may take to read. */
 const DRAIN_MS = 1_000;
 
-/** Notices when the follower may have received writes late, so that their arrival time is not taken for their write time. */
+/** Notices a pause or a long loss of contact, after which buffered messages may be from an etcd that has since been replaced. */
 export class ContactMonitor {
-  readonly #clock: FollowerClock;
   readonly #timer = setInterval(() => this.#detectContactLoss(), TICK_MS).unref();
   #lastTick = performance.now();
   #lastAnswer = performance.now();
-  #lostAt: number | undefined;
+  #wasLost = false;
   #drainedAt = -Infinity;
   #interruptions = 0;
-
-  constructor(clock: FollowerClock) {
-    this.#clock = clock;
-  }
 
   /** Records that etcd has just answered a request. */
   recordEtcdResponse(): void {
@@ -29,20 +22,19 @@ export class ContactMonitor {
     this.#lastAnswer = performance.now();
   }
 
-  /** If contact was lost since the last call, returns when, in milliseconds since 1970. */
-  takeContactLossTime(): number | undefined {
+  /** Whether contact was lost since the last call. */
+  takeContactLoss(): boolean {
     this.#detectContactLoss();
-    const lostAt = this.#lostAt;
-    if (lostAt === undefined) return undefined;
-    this.#lostAt = undefined;
+    if (!this.#wasLost) return false;
+    this.#wasLost = false;
     this.#lastAnswer = performance.now();
-    return Math.floor(this.#clock.getLaterOfHostAndStoreMs() - (performance.now() - lostAt));
+    return true;
   }
 
   /** Records that a new watch begins. An earlier loss of contact is cleared, because the watcher treats the backlog as late. */
   recordWatchStart(): void {
     this.#interruptions++;
-    this.#lostAt = undefined;
+    this.#wasLost = false;
     this.#lastAnswer = this.#lastTick = performance.now();
   }
 
@@ -75,10 +67,10 @@ export class ContactMonitor {
   #detectContactLoss(): void {
     const now = performance.now();
     if (now - this.#lastTick > PAUSED_MS) {
-      this.#lostAt ??= this.#lastTick;
+      this.#wasLost = true;
       this.#interruptions++;
     }
-    if (now - this.#lastAnswer > CUT_MS) this.#lostAt ??= this.#lastAnswer;
+    if (now - this.#lastAnswer > CUT_MS) this.#wasLost = true;
     this.#lastTick = now;
   }
 }

@@ -1,6 +1,7 @@
 import { type NewestWrite, type RevisionAtTime, type TargetTime } from '@etcd-kloset/catalog';
 import { formatCount, formatTime, formatCountWithNoun } from '@etcd-kloset/errors';
 import { type OpenedSnapshot, type Verification } from '@etcd-kloset/snapshot-io';
+import { formatDuration } from '@etcd-kloset/timing';
 
 const VERIFICATION_LABELS = {
   verified: 'verified',
@@ -21,20 +22,48 @@ export function formatRestorePoint(plan: {
   return `revision ${formatCount(snapshot.summary.revision)}${timeSuffix}, ${label}`;
 }
 
-/** Says which revision a requested time has resolved to. */
+/**
+ * Says which revision a requested time has resolved to, and how exact that is.
+ *
+ * @param time undefined for `latest` alone, which needs a note only if a follower has written the change log
+ */
 export function describeRevisionAtTime(
-  time: TargetTime,
-  { revision, written: writeTime, next: nextWriteStoredAt }: RevisionAtTime,
-  isLatest = true,
-): string {
-  const revisionText = `revision ${formatCount(revision)}, written ${formatTime(writeTime.toISOString())}`;
-  if (time === 'now')
-    return `${isLatest ? 'the newest stored write is' : "the newest stored write in this snapshot's timeline is"} ${revisionText}`;
+  time: TargetTime | undefined,
+  at: RevisionAtTime | undefined,
+  isLatest: boolean,
+): string[] {
+  if (at === undefined || (time ?? at.followerSeenAt) === undefined) return [];
+  const { revision, written, next, uncertaintyMs = 0, followerSeenAt } = at;
+  const revisionText = `revision ${formatCount(revision)}, written ${formatTime(written.toISOString())}`;
+  if (!(time instanceof Date)) {
+    const subject = isLatest
+      ? 'the newest stored write'
+      : "the newest stored write in this snapshot's timeline";
+    const followerSuffix =
+      followerSeenAt === undefined
+        ? ''
+        : `; the follower was last seen at ${formatTime(followerSeenAt.toISOString())}`;
+    return [`${subject} is ${revisionText}${followerSuffix}`];
+  }
+  const uncertaintyText =
+    uncertaintyMs === 0 ? '' : `, or up to ${formatDuration(Math.ceil(uncertaintyMs / 100) * 100)} earlier,`;
   const nextWriteSuffix =
-    nextWriteStoredAt === undefined
-      ? ''
-      : `; the next write was stored by ${formatTime(nextWriteStoredAt.toISOString())}`;
-  return `at ${formatTime(time.toISOString())} the cluster was at ${revisionText}${nextWriteSuffix}`;
+    next === undefined ? '' : `; the next write was stored by ${formatTime(next.toISOString())}`;
+  return [
+    `at ${formatTime(time.toISOString())}${uncertaintyText} the cluster was at ${revisionText}${nextWriteSuffix}`,
+  ];
+}
+
+/** The fields with which JSON documents say how exact the answer for a time or for the newest stored write is. */
+export function toUncertaintyFields(at: RevisionAtTime | undefined): {
+  readonly uncertaintySeconds?: number;
+  readonly followerSeenAt?: string;
+} {
+  const { uncertaintyMs, followerSeenAt } = at ?? {};
+  return {
+    ...(uncertaintyMs !== undefined && { uncertaintySeconds: uncertaintyMs / 1000 }),
+    ...(followerSeenAt !== undefined && { followerSeenAt: followerSeenAt.toISOString() }),
+  };
 }
 
 /** The warning for a store whose newest backups are hidden by delete markers. */

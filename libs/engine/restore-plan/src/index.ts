@@ -1,6 +1,6 @@
 export { assessColdStorage, requireRetrievedFromColdStorage } from './cold-storage.ts';
 export { openNamedSnapshot } from './open-named-snapshot.ts';
-export { describeRevisionAtTime, formatRestorePoint } from './describe-restore-point.ts';
+export { describeRevisionAtTime, formatRestorePoint, toUncertaintyFields } from './describe-restore-point.ts';
 export { planRestore, previewRestoreNotices, type RestorePlan } from './plan-restore.ts';
 export { type LeaseChoices, planLeases } from './plan-leases.ts';
 export { planRevisionBump, planUndoBump, type RevisionBumpChoices } from './plan-revision-bump.ts';

@@ -4,6 +4,7 @@ import {
   listSnapshotWarnings,
   type NewestWrite,
   resolveRestorePoint,
+  type RevisionAtTime,
   type TargetTime,
 } from '@etcd-kloset/catalog';
 import {
@@ -57,6 +58,8 @@ export interface SelectedPoint {
   readonly revision: number | undefined;
   /** The restore point had been written by this time. It is unknown for a revision before that of the base snapshot. */
   readonly time: Date | undefined;
+  /** Set if a time or the newest stored write was requested. */
+  readonly at: RevisionAtTime | undefined;
   /** The newest stored write, if the restore leaves it out. */
   readonly newerWrite: NewestWrite | undefined;
   /** Set if the base snapshot lacks objects. `planRestore` finds out whether the restore needs them. */
@@ -126,10 +129,7 @@ export async function selectRestorePoint(
       signal,
     );
   }
-  const notes =
-    resolvedPoint?.at === undefined || time === undefined
-      ? []
-      : [describeRevisionAtTime(time, resolvedPoint.at, isLatest)];
+  const notes = describeRevisionAtTime(time, resolvedPoint?.at, isLatest);
 
   // Damage in a later snapshot must not keep an earlier one from being restored.
   const newestWrite =
@@ -155,6 +155,7 @@ export async function selectRestorePoint(
     requestedTime: time,
     revision,
     time: resolvedPoint?.at?.written ?? (await findWriteTime(baseSnapshot, revision, signal)),
+    at: resolvedPoint?.at,
     newerWrite: newestOmittedWrite,
     damage: await findSnapshotDamage(baseSnapshot, listing, signal),
     warnings: [...warnings, ...attachmentNotices.warnings],

@@ -60,6 +60,7 @@ export {
 } from './data-dir/read-members-and-alarms.ts';
 export {
   type AuthState,
+  findAuthSetting,
   matchesLiveAuthRevision,
   isAuthOrPermissionError,
   type LiveAuthState,

@@ -50,6 +50,26 @@ function follow(...hours: number[]): [HistorySnapshot[], SegmentOutline[]] {
   ];
 }
 
+it('the first snapshot after each change of users is a base', () => {
+  const [snapshots, segments] = follow(0, 1, 2, 3, 4);
+  const settings = [
+    [false, 1],
+    [false, 1],
+    [false, 3],
+    [true, 3],
+    [true, 3],
+  ] as const;
+  const withUsers = snapshots.map((each, index): HistorySnapshot => {
+    const [enabled, revision] = settings[index]!;
+    return {
+      ...each,
+      summary: { ...each.summary!, etcd: { ...each.summary!.etcd, auth: { enabled, revision } } },
+    };
+  });
+  expect(findNeeds(snapshots, segments).bases).toEqual([0, 4]);
+  expect(findNeeds(withUsers, segments).bases).toEqual([0, 2, 3, 4]);
+});
+
 it('only a complete snapshot of rows from a running cluster is a base, or one whose record was not read', () => {
   const unusable: SnapshotChanges[] = [
     { isIncomplete: true },

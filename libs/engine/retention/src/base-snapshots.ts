@@ -59,7 +59,7 @@ interface WindowNeeds {
 }
 
 /**
- * Keeps the window's first base snapshot, the first after each gap, rollback or known damage, one per day, and enough to
+ * Keeps the window's first base snapshot, the first after each gap, rollback, change of users or known damage, one per day, and enough to
  * keep each replay within its limit. It also keeps a timeline's last snapshot if that has writes that the follower did not
  * store, for example just before etcd lost its data.
  *
@@ -134,6 +134,10 @@ export function findWindowNeeds(
             baseIds.add(id);
         }
       }
+      const isTakenInWindow =
+        windowSegments.length > 0 && startMs <= Date.parse(summary.time) && Date.parse(summary.time) <= endMs;
+      if (!isChosen(id) && isTakenInWindow && base !== undefined && hasOtherUsers(summary, base.summary))
+        baseIds.add(id);
       const hasUnloggedWrites =
         next === undefined && windowSegments.length > 0 && segments.every(({ to }) => to < summary.revision);
       if (!isKept(id) && hasUnloggedWrites) baseIds.add(id);
@@ -150,6 +154,17 @@ export function findWindowNeeds(
   for (const each of listed.length === candidates.length ? [listed] : [listed, candidates])
     for (const timeline of timelines ?? []) visitTimeline(timeline, each);
   return { baseIds, trustedIds, sinceMs };
+}
+
+/** The change log has no users, so a restore needs the first snapshot after each change of them. */
+function hasOtherUsers(
+  { etcd: { auth } }: SnapshotSummary,
+  { etcd: { auth: earlier } }: SnapshotSummary,
+): boolean {
+  if (auth === undefined) return false;
+  return earlier === undefined
+    ? auth.revision > 1
+    : auth.revision !== earlier.revision || auth.enabled !== earlier.enabled;
 }
 
 /** Whether a snapshot holds a revision of the change log that etcd had compacted before the next snapshot. */

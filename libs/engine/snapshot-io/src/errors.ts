@@ -109,7 +109,7 @@ export type SnapshotOperationErrorCode =
   | 'moment.none'
   /** The revision exists in several timelines, or only in an earlier one. */
   | 'moment.ambiguous'
-  /** `latest` would leave out known writes, or etcd's members contradicted its data. The error offers a restore point to name instead. */
+  /** `latest` would leave out known writes, etcd's members contradicted its data, or the state at a time is uncertain. The error offers a restore point to name instead. */
   | 'moment.doubtful'
   /** A chunk to retrieve from cold storage is missing, or has the wrong size. */
   | 'thaw.absent'

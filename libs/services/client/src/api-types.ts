@@ -7202,7 +7202,12 @@ export interface components {
       }[];
       /** @description The request id, which also appears in the API log. */
       instance: string;
-      /** @description If `latest` is refused: the older or doubtful state that a request can name instead. */
+      /** @description If a time is refused: the restore point on its other side, which can have later writes. */
+      laterRestorePoint?: {
+        revision?: number;
+        snapshot: string;
+      };
+      /** @description If `latest` or a time is refused: the older or doubtful state that a request can name instead. */
       restorePoint?: {
         revision?: number;
         snapshot: string;
@@ -7473,6 +7478,12 @@ export interface components {
         name: string;
         provider: string;
       }[];
+      /**
+       * Format: date-time
+       * @description For the newest stored write: when the follower last had every write. Later writes may be missing.
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      followerSeenAt?: string;
       /** @description The labels of the base snapshot. */
       labels: {
         [key: string]: string;
@@ -7504,6 +7515,8 @@ export interface components {
        * @example main
        */
       store: string;
+      /** @description For a requested time: the state can be up to this much older than that time. */
+      uncertaintySeconds?: number;
       /**
        * @description Whether etcd’s own hashes confirm the restore point.
        * @enum {string}
@@ -7523,6 +7536,12 @@ export interface components {
        * @example prod-1
        */
       cluster: string;
+      /**
+       * Format: date-time
+       * @description For the newest stored write: when the follower last had every write. Later writes may be missing.
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      followerSeenAt?: string;
       /** @description Whether the revision is that of the snapshot itself. */
       isSnapshot: boolean;
       revision: number;
@@ -7542,6 +7561,8 @@ export interface components {
        * @example 2026-11-24T19:31:45.123Z
        */
       time: string;
+      /** @description For a requested time: the state can be up to this much older than that time. */
+      uncertaintySeconds?: number;
       /** @description Whether the data up to this revision was verified against etcd’s hashes. */
       verified: boolean;
       warnings: string[];
@@ -10403,7 +10424,7 @@ export interface operations {
       /** @description The drill is queued or running. */
       202: {
         headers: {
-          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. */
+          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. The state can be up to `uncertainty-seconds` older than the time. For the newest stored write, `follower-seen` is when the follower last had every write. */
           'X-Kloset-Moment'?: string;
           [name: string]: unknown;
         };
@@ -14787,7 +14808,7 @@ export interface operations {
       /** @description The changes. */
       200: {
         headers: {
-          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. */
+          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. The state can be up to `uncertainty-seconds` older than the time. For the newest stored write, `follower-seen` is when the follower last had every write. */
           'X-Kloset-Moment'?: string;
           [name: string]: unknown;
         };
@@ -14917,7 +14938,7 @@ export interface operations {
           'Content-Disposition': string;
           /** @description Bytes of the file. */
           'Content-Length': string;
-          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. */
+          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. The state can be up to `uncertainty-seconds` older than the time. For the newest stored write, `follower-seen` is when the follower last had every write. */
           'X-Kloset-Moment'?: string;
           /** @description The complete `etcdutl snapshot restore` command, in UTF-8. Every member of the new cluster needs the same file, token and bump, and its own name and peer URLs. For several members, `NAME` and `HOST` are placeholders. Each response has a new token, so use one response’s command for all members. */
           'X-Kloset-Restore-Command': string;
@@ -15064,7 +15085,7 @@ export interface operations {
         headers: {
           /** @description The name of the file. */
           'Content-Disposition': string;
-          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. */
+          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. The state can be up to `uncertainty-seconds` older than the time. For the newest stored write, `follower-seen` is when the follower last had every write. */
           'X-Kloset-Moment'?: string;
           [name: string]: unknown;
         };
@@ -15430,7 +15451,7 @@ export interface operations {
       /** @description One page of keys and prefixes. */
       200: {
         headers: {
-          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. */
+          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. The state can be up to `uncertainty-seconds` older than the time. For the newest stored write, `follower-seen` is when the follower last had every write. */
           'X-Kloset-Moment'?: string;
           [name: string]: unknown;
         };
@@ -15558,7 +15579,7 @@ export interface operations {
       /** @description The manifest. */
       200: {
         headers: {
-          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. */
+          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. The state can be up to `uncertainty-seconds` older than the time. For the newest stored write, `follower-seen` is when the follower last had every write. */
           'X-Kloset-Moment'?: string;
           [name: string]: unknown;
         };
@@ -15684,7 +15705,7 @@ export interface operations {
       /** @description The manifests. */
       200: {
         headers: {
-          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. */
+          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. The state can be up to `uncertainty-seconds` older than the time. For the newest stored write, `follower-seen` is when the follower last had every write. */
           'X-Kloset-Moment'?: string;
           [name: string]: unknown;
         };
@@ -16856,7 +16877,7 @@ export interface operations {
       /** @description The value. */
       200: {
         headers: {
-          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. */
+          /** @description Present if the request had `time` or `beforeTime`. It gives the `revision` at that time, when that revision was `written` (as exactly as is known), and when the `next` write happened, if known. If write times are uncertain, `uncertain-up-to` is the highest revision that may also be from before that time. The state can be up to `uncertainty-seconds` older than the time. For the newest stored write, `follower-seen` is when the follower last had every write. */
           'X-Kloset-Moment'?: string;
           [name: string]: unknown;
         };

@@ -15,6 +15,7 @@ import {
   store,
   time,
   snapshotParams,
+  uncertaintyFields,
 } from '../common.ts';
 import { defineRoute, READS_KEYS } from '../route.ts';
 import { massDeletionSchema } from '@etcd-kloset/jobs/internal';
@@ -196,6 +197,7 @@ const restorePointSchema = z
       description: 'The base snapshot. Together with `revision`, it identifies the restore point.',
     }),
     time: time.meta({ description: 'The revision had been written by this time.' }),
+    ...uncertaintyFields,
     isSnapshot: z.boolean().meta({ description: 'Whether the revision is that of the snapshot itself.' }),
     verified: z
       .boolean()

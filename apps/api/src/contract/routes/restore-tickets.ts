@@ -12,6 +12,7 @@ import {
   STORE_UNAVAILABLE,
   TICKET_LIFETIME_MINUTES,
   time,
+  uncertaintyFields,
 } from '../common.ts';
 import { defineRoute } from '../route.ts';
 
@@ -73,6 +74,7 @@ const restorePlanSchema = z
     writtenAt: time.optional().meta({
       description: 'The revision had been written by this time. It is absent if that is unknown.',
     }),
+    ...uncertaintyFields,
     verification: z.enum(['verified', 'unverified', 'mismatch']).meta({
       description: 'Whether etcd’s own hashes confirm the restore point.',
     }),
@@ -151,11 +153,9 @@ export const createTicket = defineRoute({
     schema: z
       .strictObject({
         ...snapshotScope,
-        revision: revision
-          .optional()
-          .meta({
-            description: 'Default: the snapshot’s last revision, or for `latest` the newest stored write.',
-          }),
+        revision: revision.optional().meta({
+          description: 'Default: the snapshot’s last revision, or for `latest` the newest stored write.',
+        }),
         prefix,
         usersFrom: usersFrom.meta({
           description:

@@ -77,6 +77,8 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
     labels: _labels,
     authentication: _authentication,
     newerChanges: _newerChanges,
+    uncertaintySeconds: _uncertaintySeconds,
+    followerSeenAt: _followerSeenAt,
     encryptionKeys: _encryptionKeys,
     ...resolvedPoint
   } = apiPlan;

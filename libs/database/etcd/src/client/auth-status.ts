@@ -19,6 +19,11 @@ export interface AuthUser {
 
 /** Reads the cluster's authentication status. It needs a quorum, etcd 3.5, and the role `root` if authentication is enabled. */
 export async function readAuthStatus(session: Session): Promise<AuthStatus> {
+  return { ...(await readAuthSetting(session)), users: await listUserOrRoleNames(session, USER_LIST) };
+}
+
+/** Like {@link readAuthStatus}, in one request. */
+export async function readAuthSetting(session: Session): Promise<Omit<AuthStatus, 'users'>> {
   const callSettings = { requireLeader: true };
   const { enabled, revision } = await session.callAnyEndpoint(
     'read the auth status',
@@ -26,7 +31,7 @@ export async function readAuthStatus(session: Session): Promise<AuthStatus> {
     undefined,
     callSettings,
   );
-  return { enabled, revision, users: await listUserOrRoleNames(session, USER_LIST) };
+  return { enabled, revision };
 }
 
 export async function hasUsersOrRoles(session: Session): Promise<boolean> {

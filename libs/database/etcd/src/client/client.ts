@@ -16,7 +16,7 @@ import {
 import { formatId, type MemberDirectory } from './member-directory.ts';
 import { createMemberProbes } from './member-probes.ts';
 import { type CallSettings, type Session } from './auth-session.ts';
-import { type AuthStatus, hasUsersOrRoles, readAuthStatus } from './auth-status.ts';
+import { type AuthStatus, hasUsersOrRoles, readAuthSetting, readAuthStatus } from './auth-status.ts';
 import {
   type BlobSink,
   readSnapshot,
@@ -319,6 +319,10 @@ export class EtcdClient {
 
   authStatus(): Promise<AuthStatus> {
     return readAuthStatus(this.#session);
+  }
+
+  authSetting(): Promise<Omit<AuthStatus, 'users'>> {
+    return readAuthSetting(this.#session);
   }
 
   /** Creates a lease, which expires unless a client keeps it alive. */

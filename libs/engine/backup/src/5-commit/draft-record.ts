@@ -60,7 +60,7 @@ export async function buildSnapshotDraft(
     compareRows,
     scannedContent,
   );
-  const etcdInfoWithTimeline = { ...options.facts.etcd, ...timelineLink };
+  const etcdInfoWithTimeline = { ...options.facts.etcd, ...timelineLink, auth: scannedContent.auth };
   const lastRevisionChecksums = findCheckpoints(
     scannedContent.sequence,
     scannedContent.compactRevision,

@@ -64,6 +64,7 @@ export interface ScannedContent {
   /** The parent's bucket chunks that are reused. */
   readonly keptBucketChunks?: readonly StoredChunk[] | undefined;
   readonly basis?: SnapshotSummary['basis'];
+  readonly auth?: SnapshotSummary['etcd']['auth'];
   readonly verdict: Verdict;
   readonly opaqueReason: string | undefined;
   /** The metadata of the snapshot's rows, in revision order. An opaque snapshot has none. */

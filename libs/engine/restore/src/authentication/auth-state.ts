@@ -8,7 +8,7 @@ import {
   type EtcdConnection,
   EtcdError,
 } from '@etcd-kloset/etcd';
-import { type PlainBucketRow } from '@etcd-kloset/kloset';
+import { type PlainBucket, type PlainBucketRow } from '@etcd-kloset/kloset';
 import { type OpenedSnapshot, SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { decodeUtf8, readNonKeyBuckets } from '../data-dir/read-members-and-alarms.ts';
 
@@ -130,9 +130,17 @@ export async function listAuthDifferences(
 const MAX_DIFFERENCES_NAMED = 50;
 
 async function readAuthRows(snapshot: OpenedSnapshot): Promise<AuthRows> {
-  const bucketNameAndRowsPairs = (await readNonKeyBuckets(snapshot)).map(
-    ({ name, rows }) => [decodeUtf8(name), rows] as const,
-  );
+  return selectAuthRows(await readNonKeyBuckets(snapshot));
+}
+
+/** Reads from a database's buckets what etcd reports as its authentication status. */
+export function findAuthSetting(buckets: readonly PlainBucket[]): Pick<AuthState, 'enabled' | 'revision'> {
+  const { enabled, revision } = parseAuthState(selectAuthRows(buckets).set('authUsers', []));
+  return { enabled, revision };
+}
+
+function selectAuthRows(buckets: readonly PlainBucket[]): Map<string, PlainBucket['rows']> {
+  const bucketNameAndRowsPairs = buckets.map(({ name, rows }) => [decodeUtf8(name), rows] as const);
   return new Map(bucketNameAndRowsPairs.filter(([name]) => AUTH_BUCKETS.includes(name)));
 }
 

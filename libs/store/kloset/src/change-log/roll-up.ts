@@ -59,6 +59,7 @@ export function buildRollUp(segments: readonly SegmentContent[]): SegmentContent
   const hashKvEntries = headers.flatMap(({ hashes = [] }) => hashes);
   const leaseTtlEntries = headers.flatMap(({ leases = {} }) => Object.entries(leases));
   const maxClockErrorMs = Math.max(...headers.map(({ clockError = 0 }) => clockError));
+  const delaysMs = headers.flatMap(({ maxDelay }) => maxDelay ?? []);
   return {
     description: {
       ...headers[0]!,
@@ -69,6 +70,8 @@ export function buildRollUp(segments: readonly SegmentContent[]): SegmentContent
       ]),
       writeTimes: encodeWriteTimes(writeTimes, MAX_WRITE_TIMES),
       clockError: maxClockErrorMs === 0 ? undefined : maxClockErrorMs,
+      maxDelay: delaysMs.length === 0 ? undefined : Math.max(...delaysMs),
+      movedAfter: headers.findLast(({ movedAfter }) => movedAfter !== undefined)?.movedAfter,
       seenAt: lastHeader.seenAt,
       upToDateAt: headers.findLast(({ to, upToDateAt }) => to === lastHeader.to && upToDateAt !== undefined)
         ?.upToDateAt,

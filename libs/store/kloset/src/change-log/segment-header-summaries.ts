@@ -46,6 +46,8 @@ export function toSegmentOutline(header: StoredSegment): SegmentOutline {
     after: header.after,
     to: header.to,
     notBefore: header.notBefore,
+    maxDelay: header.maxDelay,
+    movedAfter: header.movedAfter,
     clockError: header.clockError,
     before: header.before,
     beforeLaterRows: header.beforeLaterRows,

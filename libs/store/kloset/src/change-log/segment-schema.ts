@@ -57,6 +57,10 @@ export const descriptionSchema = z.object({
   writeTimes: z.base64().optional(),
   /** For revisions that were received late: none of them was written before this time, in milliseconds since 1970. */
   notBefore: count.optional(),
+  /** The writes reached the follower at most this many milliseconds after they were made. Releases up to 0.7 did not measure that. */
+  maxDelay: count.optional(),
+  /** Set when the follower has found another etcd at its endpoints: the last time at which they still led to this one, by the store's clock. */
+  movedAfter: count.optional(),
   /** The writes may be older than their recorded times by this many milliseconds, because the clocks of the follower and the store disagreed. */
   clockError: count.optional(),
   /** CRC-32C of the first row of revision `after`. It links this segment to the data before it. */

@@ -87,6 +87,8 @@ export const summarySchema = z.object({
     certificateExpiresAt: z.iso.datetime().optional(),
     /** Set if the v2 API had keys, or hid them behind its authentication. The snapshot does not contain them. */
     v2Data: z.enum(['keys', 'locked']).optional(),
+    /** Whether authentication is enabled in the database, and its auth revision. Incremental and opaque snapshots have neither. */
+    auth: z.object({ enabled: z.boolean(), revision: count }).optional(),
   }),
   encoding: z.enum(['rows', 'opaque']),
   /** Why the file was stored as plain bytes instead of rows. */
