@@ -62,6 +62,22 @@ await describeWith(requirePrograms(), 'the console after a data loss', (programs
     expect(await refusal.innerText()).not.toMatch(/`|Retry/);
   });
 
+  it('shows the backup after the loss as failed, and links its stored snapshot', async () => {
+    const page = await install.open();
+    await goTo(page, 'clusters/shop');
+    await page.getByRole('row').filter({ hasText: 'Backup failed' }).getByRole('link').first().click();
+    await page.getByText('Error backup.after-data-loss').waitFor();
+    await page.getByRole('link', { name: 'Open the snapshot' }).click();
+    await page.getByText('earlier data missing').first().waitFor();
+  });
+
+  it('refuses to browse the newest write, and offers the last one before the loss', async () => {
+    const page = await install.open();
+    await goTo(page, 'snapshots/latest/keys?cluster=shop');
+    await page.getByRole('button', { name: 'Use the last write before that' }).click();
+    await page.getByRole('tree').getByText('greeting').waitFor();
+  });
+
   it('shows the incident in the audit report, in its CSV file and in print', async () => {
     const page = await install.open();
     await goTo(page, 'audit');

@@ -240,7 +240,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
           <TextInput
             label="Recovery point objective (RPO)"
             description="Alert when the last backup is older."
-            placeholder="Derived from the schedule"
+            placeholder="From the schedule, or 50h"
             {...bindField('rpo')}
           />
         </SimpleGrid>

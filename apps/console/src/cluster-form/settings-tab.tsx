@@ -81,6 +81,7 @@ function ReadOnlySettings({ cluster }: { readonly cluster: Cluster }) {
     objectiveSeconds: rpoSeconds,
     followSeconds: followIntervalSeconds,
     labels,
+    status,
     store,
     storedCredentials,
   } = cluster;
@@ -108,7 +109,8 @@ function ReadOnlySettings({ cluster }: { readonly cluster: Cluster }) {
         {schedule === undefined ? 'none' : `${schedule.cron} (${schedule.timeZone})`}
       </Fact>
       <Fact name="Recovery point objective (RPO)">
-        {rpoSeconds === undefined ? 'not set' : formatDuration(rpoSeconds)}
+        {status.rpoSeconds === undefined ? 'unknown' : formatDuration(status.rpoSeconds)}
+        {rpoSeconds === undefined && <span className="dim"> (default)</span>}
       </Fact>
       <Fact name="Continuous backup">
         {followIntervalSeconds === undefined ? 'off' : `every ${formatDuration(followIntervalSeconds)}`}

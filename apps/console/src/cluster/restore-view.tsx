@@ -17,7 +17,7 @@ import { Link } from 'wouter';
 import { api, API_URL } from '../api/client.ts';
 import { useIsLimitedToClusters } from '../api/session.ts';
 import { storesQuery } from '../api/stores.ts';
-import { PointPicker } from '../snapshot/point-picker.tsx';
+import { OfferedPointButton, PointPicker } from '../snapshot/point-picker.tsx';
 import {
   type PointChoice,
   type ResolvedPoint,
@@ -206,6 +206,7 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
           </>
         )}
       </QueryResult>
+      {dataLoss === undefined && <OfferedPointButton error={pointQuery.error} onChange={selectRestorePoint} />}
     </Stack>
   );
 }

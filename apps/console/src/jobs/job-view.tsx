@@ -86,7 +86,7 @@ function JobDetails({ job }: { readonly job: Job }) {
           title={`${PROOFS[result.proof].title} snapshot`}
           {...(result.afterDataLoss && AFTER_DATA_LOSS)}
           message={`Read ${formatBytes(result.bytes.stream)} at revision ${formatCount(result.revision)}, and added ${formatBytes(result.bytes.added)} to the store.`}
-          advice={result.proofReason}
+          advice={error === undefined ? result.proofReason : undefined}
         >
           <Link href={buildSnapshotPath({ id: result.snapshot, cluster, store })} className="link">
             Open the snapshot
@@ -124,11 +124,12 @@ function JobDetails({ job }: { readonly job: Job }) {
   );
 }
 
-function BackupStageList({ job: { state, progress, startedAt } }: { readonly job: Job }) {
+function BackupStageList({ job: { state, result, progress, startedAt } }: { readonly job: Job }) {
   const stages = Object.entries(BACKUP_STAGES);
   const reportedStageIndex = stages.findIndex(([stage]) => stage === (progress?.stage ?? 'connect'));
+  // A failed job with a result has stored its snapshot.
   const activeStageIndex =
-    state === 'committed' ? stages.length : startedAt === undefined ? -1 : reportedStageIndex;
+    state === 'committed' || result !== undefined ? stages.length : startedAt === undefined ? -1 : reportedStageIndex;
   return (
     <ol className="stages">
       {stages.map(([stage, label], index) => (

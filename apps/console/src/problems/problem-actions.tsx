@@ -93,7 +93,7 @@ function listProblemLinks(
       ['Roll back…', restoreHref],
     ];
   }
-  if (code === 'backup.failed' && cluster?.status.failed !== undefined)
+  if (['backup.failed', 'backup.unverified'].includes(code) && cluster?.status.failed !== undefined)
     return [['View job', `/jobs/${cluster.status.failed.job}`]];
   if (code.startsWith('drill.')) return [['View drill', buildClusterPath(name, 'drills')]];
   if (code.startsWith('schedule.') || code === 'certificate.expiring')

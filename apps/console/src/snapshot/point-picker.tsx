@@ -1,5 +1,5 @@
-import { bodyOf } from '@etcd-kloset/client';
-import { NativeSelect, Text, TextInput, Group } from '@mantine/core';
+import { ApiProblem, bodyOf } from '@etcd-kloset/client';
+import { Button, NativeSelect, Text, TextInput, Group } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { api } from '../api/client.ts';
@@ -41,7 +41,7 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
     ]),
   );
   if (modeOrSnapshotId === snapshot && !snapshotLabelsById.has(snapshot))
-    snapshotLabelsById.set(snapshot, snapshot === 'latest' ? 'Latest snapshot' : snapshot);
+    snapshotLabelsById.set(snapshot, snapshot);
   const selectModeOrSnapshot = (next: string): void => {
     setModeOrSnapshotId(next);
     setError(undefined);
@@ -96,6 +96,24 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
           w={modeOrSnapshotId === 'time' ? 260 : 140}
         />
       )}
+    </Group>
+  );
+}
+
+/** If the API has refused `latest`, selects the older or doubtful state that it offers instead. */
+export function OfferedPointButton({ error, onChange }: { readonly error: unknown } & Pick<PointPickerProps, 'onChange'>) {
+  const offeredPoint = error instanceof ApiProblem ? error.problem?.restorePoint : undefined;
+  if (offeredPoint === undefined) return null;
+  const { snapshot, revision, time } = offeredPoint;
+  return (
+    <Group>
+      <Button variant="default" onClick={() => onChange(offeredPoint)}>
+        {revision !== undefined
+          ? `Use revision ${formatCount(revision)}`
+          : time === 'now'
+            ? 'Use the last write before that'
+            : `Use snapshot ${snapshot}`}
+      </Button>
     </Group>
   );
 }

@@ -4,7 +4,7 @@ import { Status } from '../ui/status.tsx';
 import { type SnapshotRecord } from './restore-point.ts';
 
 const EXPLANATIONS: Record<SnapshotRecord['proof'], string> = {
-  proven: 'The snapshot matches the hash of every voting member that answered.',
+  proven: 'The hashes of a majority of the voting members match the snapshot.',
   mismatch:
     'The etcd members hold different data. Find the member that differs below, and replace it before it serves more reads.',
   unproven: 'The snapshot is complete, but it was not compared with the members’ hashes.',

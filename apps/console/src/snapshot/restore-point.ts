@@ -41,6 +41,7 @@ export const restorePointQuery = (cluster: string, store: string | undefined, re
   });
 
 export function parsePointChoice(snapshot: string, time: string, revision: string): PointChoice {
+  if (snapshot === 'latest' && time + revision === '') return NEWEST_WRITE;
   return { snapshot, time: time || undefined, revision: Number(revision) || undefined };
 }
 

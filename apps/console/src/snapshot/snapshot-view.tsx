@@ -7,7 +7,7 @@ import { navigate } from '../ui/hash-location.ts';
 import { NavTabs } from '../ui/nav-tabs.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { QueryResult, Loading, NotFound } from '../ui/query-result.tsx';
-import { PointPicker, RestorePointSummary } from './point-picker.tsx';
+import { OfferedPointButton, PointPicker, RestorePointSummary } from './point-picker.tsx';
 import {
   type PointChoice,
   restorePointQuery,
@@ -100,7 +100,7 @@ function RestorePointPage({ cluster, store, choice: requestedPoint, tab }: Point
       )}
       <Suspense fallback={<Loading />}>
         {tab === '' ? (
-          <SnapshotTab snapshot={requestedPoint.snapshot} cluster={cluster} store={store} />
+          <SnapshotTab snapshot={point?.id ?? requestedPoint.snapshot} cluster={cluster} store={store} />
         ) : tab === 'keys' ? (
           <QueryResult query={pointQuery}>
             {(resolvedPoint) => (
@@ -113,6 +113,7 @@ function RestorePointPage({ cluster, store, choice: requestedPoint, tab }: Point
           <NotFound />
         )}
       </Suspense>
+      {tab === 'keys' && <OfferedPointButton error={pointQuery.error} onChange={navigateToPoint} />}
     </Stack>
   );
 }

@@ -23,7 +23,7 @@ export function useSetSchedulePaused(cluster: string) {
   );
 }
 
-/** Starts a drill (test restore) of the latest snapshot. `store` defaults to the cluster's own store. */
+/** Starts a drill (test restore) of the newest stored write. `store` defaults to the cluster's own store. */
 export function useStartDrill(cluster: string, store?: string) {
   return useMutationWithNotification(
     () =>

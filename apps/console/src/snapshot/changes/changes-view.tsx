@@ -10,7 +10,7 @@ import { navigate } from '../../ui/hash-location.ts';
 import { canBeInManifest } from '../../ui/printable.ts';
 import { QueryResult, Empty } from '../../ui/query-result.tsx';
 import { CliCommands } from '../cli-commands.tsx';
-import { PointPicker, RestorePointSummary } from '../point-picker.tsx';
+import { OfferedPointButton, PointPicker, RestorePointSummary } from '../point-picker.tsx';
 import { SelectionBar } from '../restore-dialog.tsx';
 import {
   type PointChoice,
@@ -63,6 +63,8 @@ export default function ChangesView({ cluster, store, choice: requestedToPoint }
     toPointQuery.data !== undefined &&
     isLaterRestorePoint(fromPointQuery.data, toPointQuery.data);
   const includesNoise = getUrlParameter('noise') === 'true';
+  const selectToPoint = (next: PointChoice): void =>
+    navigate(buildComparePagePath(clusterAndStore, explicitFromPoint, next));
   // A start after the end would show deletions as creations. Move the end to the newest stored write instead.
   if (isFromLaterThanTo && requestedToPoint.time !== 'now')
     return <Redirect replace to={buildComparePagePath(clusterAndStore, explicitFromPoint, NEWEST_WRITE)} />;
@@ -81,7 +83,7 @@ export default function ChangesView({ cluster, store, choice: requestedToPoint }
           label="To"
           {...clusterAndStore}
           value={requestedToPoint}
-          onChange={(next) => navigate(buildComparePagePath(clusterAndStore, explicitFromPoint, next))}
+          onChange={selectToPoint}
         />
         <Switch
           label="Include events, leases and heartbeats"
@@ -117,6 +119,7 @@ export default function ChangesView({ cluster, store, choice: requestedToPoint }
           )
         }
       </QueryResult>
+      <OfferedPointButton error={toPointQuery.error} onChange={selectToPoint} />
     </Stack>
   );
 }

@@ -114,6 +114,11 @@ function KeyValueAndHistory({
       {historyQuery.error !== null && (
         <ErrorAlert error={historyQuery.error} onRetry={historyQuery.refetch} />
       )}
+      {historyQuery.data?.omissions?.map((omission) => (
+        <Text key={omission} size="sm">
+          Versions may be missing, because {omission}.
+        </Text>
+      ))}
       <QueryResult query={valueQuery}>
         {(keyValue) => (
           <>
