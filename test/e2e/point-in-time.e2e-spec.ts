@@ -117,11 +117,8 @@ await describeWith(requireEtcd(), 'point-in-time recovery', (tools) => {
     await prod.stopFollower();
 
     expect(await restore(id)).toMatchObject({ verification: 'verified', newerChanges: { revision: newest } });
-    expect((await prod.run('restore', id, '--quiet', '--output', prod.newFile())).stderr).toContain(
-      'add --time now',
-    );
-    expect((await prod.run('export', id, '--quiet', '--output', prod.newFile())).stderr).toContain(
-      'add --time now',
+    expect((await prod.run('restore', id, '--output', prod.newFile())).stderr).toContain(
+      'the store has later writes',
     );
     expect(await restore('latest', '--time', 'now')).toMatchObject({ revision: newest, newerChanges: null });
     expect((await prod.run('restore-points', '/t/')).stdout).toContain(

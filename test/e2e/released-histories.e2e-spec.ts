@@ -32,6 +32,8 @@ describe('the histories that version 0.2 stored', () => {
     ]);
   const get = (cluster: string, ...point: string[]): Promise<CommandResult> =>
     run(cluster, 'get', 'latest', 'k', ...point);
+  const runOfferedCommand = (refusal: string): Promise<CommandResult> =>
+    runCommand(/^ {2}etcd-kloset (.*)\n$/m.exec(refusal)![1]!.split(' '));
 
   /** Runs a repair that must exit with 5 after a loss, and otherwise with 0. @returns the losses that it reports */
   async function repair(...options: string[]): Promise<string[]> {
@@ -45,7 +47,7 @@ describe('the histories that version 0.2 stored', () => {
   it('keep a rollback apart that the follower missed', async () => {
     expect(await get('missed-rollback', '--time', 'now')).toMatchObject({ stdout: 'after-rollback' });
     expect(await get('missed-rollback', '--revision', '5')).toMatchObject({ stdout: 'after-rollback' });
-    expect((await get('missed-rollback')).stderr).toContain('warning');
+    expect(await get('missed-rollback')).toMatchObject({ stdout: 'after-rollback' });
   });
 
   it('do not let an imported file hide newer writes', async () => {
@@ -56,8 +58,7 @@ describe('the histories that version 0.2 stored', () => {
   it('name a data loss, and restore the writes before it', async () => {
     const { code, stderr } = await get('data-loss', '--time', 'now');
     expect([code, stderr]).toEqual([1, expect.stringContaining('etcd lost its data')]);
-    const advised = /etcd-kloset recover (\S+)/.exec(stderr)![1]!;
-    expect(await run('data-loss', 'get', advised, 'k', '--time', 'now')).toMatchObject({ stdout: 'last' });
+    expect(await runOfferedCommand(stderr)).toMatchObject({ code: 0, stdout: 'last' });
     expect(await get('data-loss', '--time', expected.timeBeforeDataLoss)).toMatchObject({ stdout: 'first' });
   });
 
@@ -67,11 +68,15 @@ describe('the histories that version 0.2 stored', () => {
     cpSync(path.join(folder, 'store'), copy, { recursive: true });
     rmSync(path.join(folder, 'store', expected.middleSegment));
     expect(await run('lost-segment', 'check')).toMatchObject({ code: 1 });
-    expect(await get('lost-segment', '--time', 'now')).toMatchObject({
-      stdout: 'one',
-      stderr: expect.stringContaining('newer changes are stored') as string,
+    const { code, stderr } = await get('lost-segment');
+    expect([code, stderr]).toEqual([1, expect.stringContaining('cannot be restored')]);
+    expect(await runOfferedCommand(stderr)).toMatchObject({ code: 0, stdout: 'one' });
+    const diff = await run('lost-segment', 'diff', 'latest@2', 'latest');
+    expect(diff.code).toBe(2);
+    expect(await runOfferedCommand(diff.stderr)).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('+one') as string,
     });
-    expect((await get('lost-segment')).stderr).toContain('those that can be restored');
     expect(await repair('--from', copy)).toEqual([]);
     expect(await get('lost-segment', '--time', 'now')).toMatchObject({ stdout: 'three' });
   });

@@ -123,6 +123,7 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
         protobufObject('ResourceQuota', '1a03a03801'),
       );
       await client.put('/registry/things/later/kind', protobufObject('Thing', ''));
+      await client.put('/registry/things/later/cbor', Buffer.from('d9d9f7a0', 'hex'));
       await client.put('/registry/things/later/text', 'not an object');
       await fillEtcdWithKubeObjects(client, { scale: 0.01 });
       await cluster.etcdctl(['snapshot', 'save', file], { member: 0 });
@@ -444,6 +445,7 @@ await describeWith(requireEtcd(), 'inspecting a snapshot', () => {
     ['resourcequotas/later/spec', { export: 5, manifest: 5, yaml: 5 }],
     ['resourcequotas/later/status', { export: 0, manifest: 0, yaml: 5 }],
     ['things/later/kind', { export: 5, manifest: 5, yaml: 5 }],
+    ['things/later/cbor', { export: 5, manifest: 5, yaml: 0 }],
     ['things/later/text', { export: 0, manifest: 5, yaml: 0 }],
   ])('exits with 5 only if the output lacks something of %s', async (name, expected) => {
     const exitCodeOf = async (command: string, ...more: string[]): Promise<number | null> =>

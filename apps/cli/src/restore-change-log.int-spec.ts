@@ -119,15 +119,11 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
     expect(await valueAt('--revision', '100')).toMatch(/revisions \d+ to 100 are missing/);
   });
 
-  it('are mentioned when the latest snapshot is restored', async () => {
-    const restore = (name: string, ...more: readonly string[]) =>
-      program.run(['restore', 'latest', ...owner(), ...more, '--output', path.join(folder, name)]);
+  it('are restored as `latest`', async () => {
     const { revision } = written.at(-1)!;
-    const expectedWarning = `the change log has newer changes than this snapshot, up to revision ${revision} at `;
-    const { stderr, code } = await restore('latest.db');
-    expect({ stderr, code }).toEqual({ code: 0, stderr: expect.stringContaining(expectedWarning) as string });
-    const [, ...words] = /(--time) (now) to include them/.exec(stderr)!;
-    expect(await restore('followed.db', ...words)).toMatchObject({
+    expect(
+      await program.run(['restore', 'latest', ...owner(), '--output', path.join(folder, 'latest.db')]),
+    ).toMatchObject({
       code: 0,
       stderr: expect.stringContaining(`keys are restored as they were at revision ${revision}`) as string,
     });
@@ -280,7 +276,7 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
     );
   });
 
-  it('make `log` exit with 5 if their segment is corrupt', async () => {
+  it('make `log` and `restore-points` exit with 5 if their segment is corrupt', async () => {
     const store = path.join(folder, 'store');
     const files = readdirSync(store, { recursive: true, withFileTypes: true }).filter((each) =>
       each.isFile(),
@@ -292,11 +288,12 @@ await describeWith(requireEtcd(), 'changes in the change log after the last snap
       rmSync(file);
       writeFileSync(file, bytes);
     }
-    expect(await program.run(['log', KEY, ...owner(), '--no-cache'])).toMatchObject({
-      code: 5,
-      stderr: expect.stringMatching(
-        /versions may be missing, because change-log segment \S+ cannot be read/,
-      ) as string,
-    });
+    for (const command of ['log', 'restore-points'])
+      expect(await program.run([command, KEY, ...owner()])).toMatchObject({
+        code: 5,
+        stderr: expect.stringMatching(
+          /may be missing, because change-log segment \S+ cannot be read/,
+        ) as string,
+      });
   });
 });

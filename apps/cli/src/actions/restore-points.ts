@@ -11,6 +11,7 @@ import { type Cluster, requireKnownClusterName, selectClusters } from '@etcd-klo
 import { getRevisionRange } from '@etcd-kloset/restore';
 import { listKubernetesKeyPrefixes } from '@etcd-kloset/snapshot-io';
 import { type Action } from '../commands/command.ts';
+import { PARTIAL_SUCCESS } from '../commands/exit-codes.ts';
 import { type restorePointsOptions } from '../commands/restore-points.ts';
 import { allowYoungGenerationGrowth } from '../gc-tuning.ts';
 import { formatCount, formatTime, formatCountWithNoun } from '../output/format.ts';
@@ -54,9 +55,11 @@ export const printRestorePoints: Action<typeof restorePointsOptions> = async (in
       )
       .sort((a, b) => (a.validSnapshots[0]!.cluster < b.validSnapshots[0]!.cluster ? -1 : 1));
     if (nonEmptyCatalogs.length === 0) report.note('there are no restorable snapshots');
+    let isComplete = true;
     if (at !== undefined) printTimeLookup(nonEmptyCatalogs, at, invocation);
     else if (revision !== undefined) printRevisionLookup(nonEmptyCatalogs, revision, invocation);
-    else if (prefix !== undefined) await printChangesUnderPrefix(nonEmptyCatalogs, prefix, invocation);
+    else if (prefix !== undefined)
+      isComplete = await printChangesUnderPrefix(nonEmptyCatalogs, prefix, invocation);
     else
       printRestorableRanges(
         nonEmptyCatalogs.flatMap(({ ranges }) => ranges),
@@ -66,17 +69,21 @@ export const printRestorePoints: Action<typeof restorePointsOptions> = async (in
       warnOfUnreadableSnapshots(
         clusterCatalogs.flatMap(({ unreadable }) => unreadable),
         report,
-      ) || tamperingExitCode
+      ) ||
+      tamperingExitCode ||
+      (isComplete ? 0 : PARTIAL_SUCCESS)
     );
   });
 };
 
+/** @returns whether all of the change log could be read */
 async function printChangesUnderPrefix(
   catalogs: readonly ClusterCatalog[],
   prefix: Uint8Array,
   { arguments: [prefixArgument], options, report, signal }: RestorePointsInvocation,
-): Promise<void> {
+): Promise<boolean> {
   const changesPerPeriod: PrefixChanges[] = [];
+  const unreadableSegmentIds: string[] = [];
   for (const { cluster, validSnapshots } of catalogs) {
     const changeLog = await ChangeLogVersions.read(cluster, validSnapshots, signal);
     const kubernetesSnapshot = validSnapshots.findLast(({ kubernetes }) => (kubernetes?.keys ?? 0) > 0);
@@ -97,7 +104,10 @@ async function printChangesUnderPrefix(
         changesPerPeriod.push(periodChanges);
       if (changesPerPeriod.length > earlierCount) break;
     }
+    unreadableSegmentIds.push(...changeLog.unreadableSegmentIds);
   }
+  for (const id of unreadableSegmentIds)
+    report.warn(`changes may be missing, because change-log segment ${id} cannot be read`);
   if (changesPerPeriod.length === 0)
     report.note(`no key under ${formatKey(decodeLatin1(prefix))} was changed`);
   const periodDocuments = changesPerPeriod.map(
@@ -136,6 +146,7 @@ async function printChangesUnderPrefix(
   report.answer(periodDocuments, () =>
     changesPerPeriod.length === 0 ? '' : formatRows() + describeLargestDeletion(changesPerPeriod),
   );
+  return unreadableSegmentIds.length === 0;
 }
 
 /** Of several equally large deletions, the newest one is most likely the one that the user is looking for. */

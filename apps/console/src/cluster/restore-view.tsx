@@ -206,7 +206,9 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
           </>
         )}
       </QueryResult>
-      {dataLoss === undefined && <OfferedPointButton error={pointQuery.error} onChange={selectRestorePoint} />}
+      {dataLoss === undefined && (
+        <OfferedPointButton error={pointQuery.error} onChange={selectRestorePoint} />
+      )}
     </Stack>
   );
 }

@@ -46,8 +46,8 @@ export default function DrillsTab({ cluster: { name, store, status } }: { readon
           <Stack gap="md" maw={920}>
             <Group justify="space-between" gap="sm">
               <Text size="sm" c="dimmed" maw="40rem">
-                A drill is a test restore. It starts a temporary etcd on the newest stored write and checks the
-                data that it serves. It needs a drill worker.
+                A drill is a test restore. It starts a temporary etcd on the newest stored write and checks
+                the data that it serves. It needs a drill worker.
               </Text>
               {state !== 'idle' ? (
                 <Status tone="busy">{state === 'running' ? 'Drill running' : 'Drill queued'}</Status>

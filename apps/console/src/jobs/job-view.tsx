@@ -129,7 +129,11 @@ function BackupStageList({ job: { state, result, progress, startedAt } }: { read
   const reportedStageIndex = stages.findIndex(([stage]) => stage === (progress?.stage ?? 'connect'));
   // A failed job with a result has stored its snapshot.
   const activeStageIndex =
-    state === 'committed' || result !== undefined ? stages.length : startedAt === undefined ? -1 : reportedStageIndex;
+    state === 'committed' || result !== undefined
+      ? stages.length
+      : startedAt === undefined
+        ? -1
+        : reportedStageIndex;
   return (
     <ol className="stages">
       {stages.map(([stage, label], index) => (

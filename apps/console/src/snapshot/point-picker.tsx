@@ -101,7 +101,10 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
 }
 
 /** If the API has refused `latest`, selects the older or doubtful state that it offers instead. */
-export function OfferedPointButton({ error, onChange }: { readonly error: unknown } & Pick<PointPickerProps, 'onChange'>) {
+export function OfferedPointButton({
+  error,
+  onChange,
+}: { readonly error: unknown } & Pick<PointPickerProps, 'onChange'>) {
   const offeredPoint = error instanceof ApiProblem ? error.problem?.restorePoint : undefined;
   if (offeredPoint === undefined) return null;
   const { snapshot, revision, time } = offeredPoint;

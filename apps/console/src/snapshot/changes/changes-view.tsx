@@ -79,12 +79,7 @@ export default function ChangesView({ cluster, store, choice: requestedToPoint }
             onChange={(next) => navigate(buildComparePagePath(clusterAndStore, next, requestedToPoint))}
           />
         )}
-        <PointPicker
-          label="To"
-          {...clusterAndStore}
-          value={requestedToPoint}
-          onChange={selectToPoint}
-        />
+        <PointPicker label="To" {...clusterAndStore} value={requestedToPoint} onChange={selectToPoint} />
         <Switch
           label="Include events, leases and heartbeats"
           checked={includesNoise}

@@ -111,9 +111,13 @@ export async function exportObjects(
           removed: removedFields,
           remarks,
         } = toManifest(object, { types: servedApiTypes, recreate: resourcesToRecreate });
-        for (const field of listUnknownFieldsMissingFrom(manifest, decodedObject))
-          unknownFields.add(`${kind} ${field}`);
-        const notes = [...removedFields.map((field) => `without ${field}`), ...remarks];
+        const missingFields = listUnknownFieldsMissingFrom(manifest, decodedObject);
+        for (const field of missingFields) unknownFields.add(`${kind} ${field}`);
+        const notes = [
+          ...removedFields.map((field) => `without ${field}`),
+          ...missingFields.map((field) => `without the unknown field ${field}`),
+          ...remarks,
+        ];
         fileCount++;
         await write({
           path: buildManifestPath(object, parsedKey),
@@ -131,7 +135,8 @@ export async function exportObjects(
         undecodedValueReports.push({
           key: formatKey(keyEntry.latin1Key),
           why: explainUndecodedValue(plaintext),
-          isObject: plaintext instanceof Error || readObjectType(plaintext) !== undefined,
+          isObject:
+            plaintext instanceof Error || readObjectType(plaintext) !== undefined || isCbor(plaintext),
           error,
         });
       }
@@ -175,8 +180,16 @@ function tryDecrypt(
   }
 }
 
+/** Kubernetes can store custom resources as CBOR, which it begins with this tag. */
+const CBOR_TAG = Buffer.of(0xd9, 0xd9, 0xf7);
+
+function isCbor(value: Uint8Array): boolean {
+  return CBOR_TAG.equals(value.subarray(0, CBOR_TAG.length));
+}
+
 function explainUndecodedValue(value: Uint8Array | KubernetesError): string {
   if (value instanceof KubernetesError) return value.message;
+  if (isCbor(value)) return 'it is stored as CBOR';
   const apiVersionAndKind = readObjectType(value);
   return typeof apiVersionAndKind === 'object'
     ? `${apiVersionAndKind.apiVersion} ${apiVersionAndKind.kind} is an unknown type`

@@ -136,7 +136,7 @@ export const DURATION_SETTINGS = {
   },
   drillEveryMs: {
     label: 'drill every',
-    about: 'how often the latest snapshot of each cluster is test-restored',
+    about: 'how often the newest stored write of each cluster is test-restored',
     stricter: 'neither',
     yaml: { section: 'maintenance', name: 'drillEvery', min: '1h', max: '366d', defaultMs: 7 * DAY_MS },
   },
