@@ -42,6 +42,7 @@ import {
 import { readBackParentIfDue } from '../4-store/read-back-parent.ts';
 import { listsKeysWithLeases, readSampledLeases } from './sampled-leases.ts';
 import { SpooledRows } from './spooled-rows.ts';
+import { tooManyChangesError } from './watch-writes.ts';
 
 interface ReadChangesOptions extends Observer {
   readonly client: EtcdClient;
@@ -157,6 +158,11 @@ async function attemptReadChanges(
       );
   }
   await requireUnchangedClusterState(client, parent, sourceEtcdInfo, rankedMembers);
+  const maxBytes = Math.max(MIN_SIZE_LIMIT, source.status.dbSizeInUse / 2);
+  // etcd builds a watch's response in memory before we can count its bytes.
+  const growthBytes =
+    (sourceEtcdInfo.database?.bytesInUse ?? 0) - (parentSummary.etcd.database?.bytesInUse ?? 0);
+  if (growthBytes > maxBytes) throw tooManyChangesError();
 
   const initialReceivedBytes = client.receivedBytes;
   // List leases before reading the revision, so that a lease that expires in between is still included.
@@ -188,7 +194,7 @@ async function attemptReadChanges(
       signal,
       parent: toParentForRowAssembly(parent),
       fetchMemberHash: async (revision) => (await client.hashKV(source.member, BigInt(revision))).hash,
-      maxBytes: Math.max(MIN_SIZE_LIMIT, source.status.dbSizeInUse / 2),
+      maxBytes,
       loadTable: createTableLoader(cluster, parentSnapshotMap.tables),
     });
     const assembledRows = await timeStage(options, 'stream', assembledRowsPromise);
