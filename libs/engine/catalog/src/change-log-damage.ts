@@ -2,6 +2,7 @@ import {
   findHoles,
   formatRevisionSpan,
   getIdHourPrefix,
+  isExpiryRecord,
   isMergedObjectId,
   recordsEtcdHistory,
   getObservationTimeMs,
@@ -68,14 +69,17 @@ export function listChangeLogDamage(
     if (corruptSegmentAtRangeEnd !== undefined)
       damagedRanges.push(buildChangeLogDamage('corrupt', lastIntactRevision, corruptSegmentAtRangeEnd.to));
   }
+  // A loss at the end leaves no hole, so only the record of a repair shows it.
+  const highestRevision = getHighestRevision(timeline);
+  for (const each of segments)
+    if (each.lost !== undefined && !isExpiryRecord(each) && each.lost[1] > highestRevision)
+      damagedRanges.push(buildChangeLogDamage('missing', highestRevision, each.lost[1]));
   const lastObservedAtMs = getObservationTimeMs(findNewestSnapshotOrSegment(timeline));
   const lastSkippedObject = skippedChangeLogObjects.findLast(
     ({ id, modified }) => Math.min(+parseIdTime(id), +modified) > lastObservedAtMs,
   );
   if (isCurrentTimeline && lastSkippedObject !== undefined)
-    damagedRanges.push(
-      buildChangeLogDamage(lastSkippedObject.reason, getHighestRevision(timeline), undefined),
-    );
+    damagedRanges.push(buildChangeLogDamage(lastSkippedObject.reason, highestRevision, undefined));
   return damagedRanges.sort((a, b) => a.after - b.after);
 }
 

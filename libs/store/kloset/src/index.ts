@@ -247,7 +247,12 @@ export {
 } from './change-log/segment-header-summaries.ts';
 export { createReplayPlanner, planReplay, type ReplayPlan } from './change-log/replay-plan.ts';
 export { isChangeLogNeededAt, type NeededChangeLog } from './change-log/needed-change-log.ts';
-export { findHoles, formatRevisionSpan, getSnapshotRevisionSpan } from './change-log/change-log-holes.ts';
+export {
+  findHoles,
+  formatRevisionSpan,
+  getSnapshotRevisionSpan,
+  isExpiryRecord,
+} from './change-log/change-log-holes.ts';
 export {
   type Checkpoint,
   type Checkpoints,
