@@ -5,7 +5,7 @@ import { expectTranscript } from '../e2e/support/transcript.ts';
 import { readSheetCommands } from './support/chart-installation.ts';
 import { installLikeKubespray, installWithExternalEtcd } from './support/external-etcd.ts';
 import { type Host, Hosts } from './support/hosts.ts';
-import { prepareRelease, runAsOperator, tryOnWorkstation } from './support/single-cluster.ts';
+import { prepareRelease, runAsOperator, tryInTerminal, tryOnWorkstation } from './support/single-cluster.ts';
 import { waitFor } from './support/wait.ts';
 import { fillPlaceholders } from './support/workstation.ts';
 
@@ -47,9 +47,13 @@ it('protects a cluster with an external etcd, and reads its encrypted Secrets af
   const [cp1, cp6, cp7] = await Promise.all([boot('cp1'), boot('cp6'), boot('cp7')]);
   await installWithExternalEtcd(desk, [cp6, cp7], cp1);
 
-  const withoutKeys = await runAsOperator(desk, `etcd-kloset setup --ssh cp7,cp6 ${STORE} --yes`);
+  const { code, stdout: withoutKeys } = await tryInTerminal(
+    desk,
+    `etcd-kloset setup --ssh cp7,cp6 ${STORE} --yes`,
+  );
+  expect(code).toBe(1);
   expect(withoutKeys).toMatch(/warning +total loss +no backup has the keys of the encrypted Secrets/);
-  expect(withoutKeys).toContain('the backup alone cannot replace lost hosts');
+  expect(withoutKeys).toContain('no backup has that EncryptionConfiguration');
   expect((await cp6.trySh('etcd-kloset status --json')).stdout).toContain('host-files.missing');
   const complete = await runAsOperator(desk, 'etcd-kloset setup --ssh cp1,cp6,cp7 --yes');
   expect(complete.match(/ok +total loss/g)).toHaveLength(6);

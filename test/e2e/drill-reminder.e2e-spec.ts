@@ -23,7 +23,7 @@ await describeWith(requireEtcd(), 'the reminder to test a restore', (tools) => {
     });
   });
   const listProblems = async (daysAhead = 0): Promise<string[]> => {
-    const { stdout } = await startCommand(['status', '--json'], {
+    const { stdout } = await startCommand(['status', '--json', '--max-age', '100d'], {
       ...onHost,
       ...clockAheadEnvironment(daysAhead * DAY_MS),
     }).result;

@@ -56,7 +56,7 @@ export class Week {
       if (rollback !== undefined) await this.#restore(etcd.periods.length - 8, rollback);
       await this.#follow(rollback === undefined ? 1 + Number(round % 4 === 0) : 0, work);
       await this.#backUp();
-      // A mass deletion stays open for a day, so none is missed.
+      // A reading finds the mass deletions of a whole day, so none is missed.
       if (round % 2 === 0 && rollback === undefined) continue;
       await this.#expectAlarms(`round ${round}`, []);
       await this.#world.instantly(async () => {

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { isOngoingCriticalProblem, readStoreStatus, type StoreStatus } from '@etcd-kloset/health';
 import { drillSnapshot, findDrillTools, recordTestRestore } from '@etcd-kloset/drill';
-import { formatCount, formatNameList, isKlosetError } from '@etcd-kloset/errors';
+import { formatCount, formatNameList, isKlosetError, suggestCommand } from '@etcd-kloset/errors';
 import { type Cluster, findNewestSnapshot, type SnapshotSummary, judgeBackup } from '@etcd-kloset/kloset';
 import { hasFailed, runOnAll } from '@etcd-kloset/recover';
 import { openSnapshot, restoreToFile, withPlaintextFolder } from '@etcd-kloset/restore';
@@ -222,9 +222,16 @@ async function runMonitoringAndCheckProblems(
   await pace(() => plan.hosts[0]!.operations.startUnit(serviceName('status')));
   const { problems } = (await readStatus(session, plan, cluster)).problemList;
   if (problems.length === 0) return { status: 'passed', detail: 'no problem is open' };
+  const { remedy, action, acknowledgement } = problems[0]!;
+  const confirmation =
+    action === 'acknowledge' &&
+    suggestCommand('confirm', [acknowledgement!], {
+      store: cluster.store.storage.url,
+      cluster: plan.cluster,
+    });
   return {
     status: problems.some(isOngoingCriticalProblem) ? 'failed' : 'warning',
     detail: problems.map(({ cause }) => cause).join('\n'),
-    remedy: problems[0]!.remedy,
+    remedy: confirmation ? `${remedy} The command is \`${confirmation}\`.` : remedy,
   };
 }

@@ -332,6 +332,15 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
     remedy: (site) => site.confirmWithCommand(),
   },
   {
+    title: 'the command follow is stopped cleanly, and does not start again',
+    code: 'change-log.lagging',
+    async prepare(site) {
+      await followWrites(site, 1);
+      await site.jump(20 * MINUTE_MS);
+    },
+    remedy: (site) => site.confirmWithCommand(),
+  },
+  {
     title: 'the etcd of a follower stops',
     code: 'etcd.unavailable',
     reason: 'no member answers',
