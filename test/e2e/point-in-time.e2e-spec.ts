@@ -79,7 +79,8 @@ await describeWith(requireEtcd(), 'point-in-time recovery', (tools) => {
     await prod.rollBack(base);
     await put('new 1');
     await prod.client.compact(BigInt(await put('new 2')), true);
-    await prod.backUp();
+    // Nothing shows that the compacted rows continue the earlier snapshot.
+    await expect(prod.backUp()).rejects.toThrow('backup.after-data-loss');
     expect(await prod.json('restore-points')).toMatchObject([{ timeline: 1 }, { timeline: 2 }]);
   });
 

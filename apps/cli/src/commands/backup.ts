@@ -54,7 +54,7 @@ export const backupOptions = {
     parseFullSnapshotInterval,
   ),
   verifyChangeLog: flagOption(
-    "if `follow` runs for this cluster: compare the recent change log with etcd's history",
+    "compare the recent change log with etcd's history (default: if the cluster has a change log)",
   ),
   requireProof: flagOption('fail if the snapshot could not be verified, which is the default'),
   keepFor: valueOption(

@@ -68,7 +68,7 @@ export interface BackupOptions extends Observer, AttachOptions {
   /** Marks a backup that was requested outside the schedule, and says how long retention keeps it. */
   readonly keepForMs?: number | undefined;
   readonly request?: SnapshotSummary['request'];
-  /** The cluster has a change log, which is verified against the rows that etcd still has. Default: false. */
+  /** The cluster has a change log, which is verified against the rows that etcd still has. Default: if the store has one. */
   readonly verifyChangeLog?: boolean | undefined;
   /** Called where the change log differs from etcd. The snapshot has etcd's data. */
   readonly onGap?: ((gap: ChangeLogGap) => unknown) | undefined;

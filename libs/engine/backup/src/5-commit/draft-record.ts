@@ -8,6 +8,7 @@ import {
   readPolicy,
   DEFAULT_KEEP_FOR_MS,
   formatPolicyDuration,
+  isSegment,
 } from '@etcd-kloset/kloset';
 import {
   includesEncryptionConfig,
@@ -72,7 +73,7 @@ export async function buildSnapshotDraft(
     { end: storedHistoryEnd, link: timelineLink, compareRows },
     scannedContent,
   );
-  if (options.verifyChangeLog === true)
+  if ((options.verifyChangeLog ?? storedHistoryEnd?.pieces.some(isSegment)) === true)
     await verifyChangeLogAndRetractWrong(options, etcdInfoWithTimeline, scannedContent);
   const keys = await completeCensus(options, parent, scannedContent, etcdInfoWithTimeline.linkedRevision);
   if (options.isAlreadyCompared !== true) {

@@ -53,7 +53,6 @@ await describeWith(requireEtcd(), 'continuous backup', () => {
       store: cluster.store,
       ring,
       cluster: 'prod',
-      verifyChangeLog: true,
       connection: { endpoints: etcd.endpoints },
     });
   }

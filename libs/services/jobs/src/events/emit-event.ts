@@ -1,7 +1,6 @@
 import { DAY_MS } from '@etcd-kloset/timing';
 import { type BackupResult } from '../backup/backup-job.ts';
 import { type BackupOrigin } from '../backup/backup-origin.ts';
-import { type JobFailure } from '../queues/job-state.ts';
 import { JobsError } from '../errors.ts';
 import { type RedisHandle } from '../redis/connect-redis.ts';
 import { keys } from '../redis/key-names.ts';
@@ -184,7 +183,7 @@ export function outcomeEvents(
   result: BackupResult,
   options: Pick<EmitOptions, 'traceparent' | 'source' | 'time'> & {
     readonly origin?: BackupOrigin;
-    readonly error?: JobFailure | undefined;
+    readonly error?: CloudEvent<'backup.failed'>['data']['error'] | undefined;
   } = {},
 ): CloudEvent[] {
   const { cluster, store, snapshot, proof, corruptMembers } = result;
