@@ -34,7 +34,7 @@ export async function askAndJudge(facts: StoreFacts, question: Question): Promis
     world.report(rule, `${describeQuestion(question)} from ${store.name} gave ${describeAnswer(answer)}`);
   if (!('refusal' in answer) || answer.offered === undefined) return;
   const offeredAnswer = await restore(world, store, answer.offered);
-  for (const rule of judgeOffer(facts, answer, offeredAnswer))
+  for (const rule of judgeOffer(facts, question, answer, offeredAnswer))
     world.report(
       rule,
       `${describeAnswer(answer)} Then ${describeQuestion(answer.offered)} from ${store.name} gave ${describeAnswer(offeredAnswer)}`,

@@ -175,13 +175,16 @@ function isAnnouncedImport(
 /** Yields the rules that the point violates which a refusal has offered. */
 export function* judgeOffer(
   facts: StoreFacts,
+  question: Question,
   refusal: Refused,
   answer: Restored | Refused,
 ): Generator<string> {
   if ('refusal' in answer) {
     // A data loss can coincide with damage, whose own refusal then offers the last state before it.
     const isNextOffer = refusal.code === 'snapshot.ambiguous' && answer.offered !== undefined;
-    if (!isNextOffer && !facts.hasUncheckedDamage(SNAPSHOT_OBJECTS))
+    // The refusal of a time reads no rows of the change log, so it cannot know of their damage before a check.
+    const unreadObjects = question.time instanceof Date ? /./ : SNAPSHOT_OBJECTS;
+    if (!isNextOffer && !facts.hasUncheckedDamage(unreadObjects))
       yield 'an offered restore point is refused';
     return;
   }

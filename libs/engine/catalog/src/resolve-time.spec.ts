@@ -138,6 +138,16 @@ describe('a time that the change log covers', () => {
     });
   });
 
+  it('offers no damaged snapshot for an uncertain time', async () => {
+    await prod.backUp('A', 10, 0);
+    await prod.backUp('B', 20, 10);
+    await prod.follow(20, [90, 100], { writeTimes: '' });
+    prod.loseChunk('B');
+    await expect(resolveAt(30)).rejects.toMatchObject({
+      context: { offeredSnapshot: prod.snapshots['A']!.id, offeredRevision: 10 },
+    });
+  });
+
   it('has no doubt between two observations of the same revision', async () => {
     await prod.backUp('A', 10, 0);
     await prod.backUp('B', 10, 9000);

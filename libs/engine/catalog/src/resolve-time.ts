@@ -133,7 +133,7 @@ export async function resolveRestorePointAtTime(
     await requireUnambiguousLatest({ cluster, summary: lastStateBeforeTime.timeline.snapshots.at(-1)! });
   const requireCertain = ({ point, doubt }: Candidate): Resolved => {
     if (doubt === undefined) return point;
-    const refusal = buildUncertainTimeError(time, point, doubt);
+    const refusal = buildUncertainTimeError(time, point, doubt, { damagedIds, lastKnownState: lastStateBeforeTime });
     if (!allowsUncertainty) throw refusal;
     return { ...point, warnings: [`${refusal.message}. Revision ${point.revision!} is used`] };
   };
@@ -144,7 +144,7 @@ export async function resolveRestorePointAtTime(
         damagedIds,
         lastStateBeforeTime,
         time,
-        findUnwatchedWarning(lastStateBeforeTime, time),
+        findUnwatchedWarning(lastStateBeforeTime.state, time),
       ),
     );
 
@@ -273,9 +273,13 @@ function preferBaseBeforeTime(
     : base;
 }
 
-function findUnwatchedWarning({ state }: LastKnownState, time: Date): string | undefined {
-  if (state.uncertainUpTo !== undefined || +time - state.seenAtMs <= COARSEST_STEP_MS) return undefined;
-  return `the change log does not show that a follower was watching at ${time.toISOString()}. The cluster was at revision ${state.revision} before and after that time, but a restore in between could have undone other writes`;
+function findUnwatchedWarning(
+  { revision, uncertainUpTo, seenAtMs }: Pick<StateAtTime, 'revision' | 'uncertainUpTo' | 'seenAtMs'>,
+  time: Date,
+  toleranceMs = COARSEST_STEP_MS,
+): string | undefined {
+  if (uncertainUpTo !== undefined || +time - seenAtMs <= toleranceMs) return undefined;
+  return `the change log does not show that a follower was watching at ${time.toISOString()}. The cluster was at revision ${revision} before and after that time, but a restore in between could have undone other writes`;
 }
 
 /**
@@ -366,7 +370,10 @@ function toCandidate(
 function toRenewalCandidate(snapshot: SnapshotSummary, renewal: RevisionAtTime, time: Date): Candidate {
   const { revision, written, uncertainUpTo } = renewal;
   const uncertaintyMs = uncertainUpTo === undefined ? 0 : +time - +written;
-  const point = { snapshot: snapshot.id, revision, at: { ...renewal, uncertaintyMs }, warnings: [] };
+  // A rollback does not fit between two renewals that are seconds apart.
+  const toleranceMs = renewal.next === undefined ? COARSEST_STEP_MS : MAX_TIME_UNCERTAINTY_MS;
+  const warning = findUnwatchedWarning({ ...renewal, seenAtMs: +written }, time, toleranceMs);
+  const point = { snapshot: snapshot.id, revision, at: { ...renewal, uncertaintyMs }, warnings: warning === undefined ? [] : [warning] };
   if (uncertaintyMs <= MAX_TIME_UNCERTAINTY_MS) return { point, doubt: undefined };
   const cause = `the last earlier write with a known time was at ${written.toISOString()}`;
   return { point, doubt: { cause, later: { snapshot: snapshot.id, revision: uncertainUpTo! } } };

@@ -53,9 +53,9 @@ describe('a time without a change log', () => {
       containing('the last earlier write with a known time was at @30'),
       expect.stringMatching(/^Revision 12 of snapshot B .* Revision 16 of snapshot B/),
     ]);
-    // No other revision is possible at these times.
-    expect(await prod.resolve({ second: 29 })).toEqual(['B 11']);
-    expect(await prod.resolve({ second: 90 })).toEqual(['B 18']);
+    // Only a rollback could have hidden another revision at these times.
+    expect(await prod.resolve({ second: 29 })).toEqual(['B 11', containing('a restore in between')]);
+    expect(await prod.resolve({ second: 90 })).toEqual(['B 18', containing('a restore in between')]);
     const point = await resolveRestorePoint(prod.cluster, {
       reference: 'latest',
       cluster: 'prod',

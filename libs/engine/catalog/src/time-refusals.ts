@@ -47,17 +47,19 @@ export function buildUncertainTimeError(
   time: Date,
   { snapshot, at }: Resolved,
   { cause, later }: { readonly cause: string; readonly later: PointAfterTime | undefined },
+  known: Pick<UnresolvedTime, 'damagedIds' | 'lastKnownState'>,
 ): SnapshotOperationError {
   const { revision, uncertaintyMs = 0 } = at!;
-  return new SnapshotOperationError(
-    'moment.doubtful',
-    `the state at ${time.toISOString()} is not known: ${cause}`,
-    {
-      advice:
-        `Revision ${revision} of snapshot ${snapshot} has no later write, but can be up to ${formatDuration(uncertaintyMs)} older. ${describePointAfterTime(later)}`.trim(),
-      context: { snapshot, time: time.toISOString(), ...offerPoint({ snapshot, revision }, later) },
-    },
-  );
+  const intact = known.lastKnownState && findLastRestorableRevision(known.lastKnownState, known.damagedIds);
+  const isDamaged = known.damagedIds.has(snapshot) || (known.lastKnownState?.state.revision === revision && intact?.revision !== revision);
+  const earlier = isDamaged ? intact && { snapshot: intact.base.id, revision: intact.revision } : { snapshot, revision };
+  const earlierAdvice = isDamaged
+    ? describeNearestRestorePoint(known)
+    : `Revision ${revision} of snapshot ${snapshot} has no later write, but can be up to ${formatDuration(uncertaintyMs)} older.`;
+  return new SnapshotOperationError('moment.doubtful', `the state at ${time.toISOString()} is not known: ${cause}`, {
+    advice: `${earlierAdvice} ${describePointAfterTime(later)}`.trim(),
+    context: { snapshot, time: time.toISOString(), ...(earlier === undefined ? later && offerPoint(later) : offerPoint(earlier, later)) },
+  });
 }
 
 function describePointAfterTime(point: PointAfterTime | undefined): string {
@@ -209,7 +211,7 @@ function findLastRestorableRevision({ timeline, state }: LastKnownState, damaged
 }
 
 /** Names the last state that is known to be from before the requested time. */
-function describeNearestRestorePoint({ lastKnownState, damagedIds }: UnresolvedTime): string {
+function describeNearestRestorePoint({ lastKnownState, damagedIds }: Pick<UnresolvedTime, 'damagedIds' | 'lastKnownState'>): string {
   const nearestPoint = lastKnownState && findLastRestorableRevision(lastKnownState, damagedIds);
   if (nearestPoint === undefined) return '';
   const { base, revision } = nearestPoint;
