@@ -184,8 +184,7 @@ export function* judgeOffer(
     const isNextOffer = refusal.code === 'snapshot.ambiguous' && answer.offered !== undefined;
     // The refusal of a time reads no rows of the change log, so it cannot know of their damage before a check.
     const unreadObjects = question.time instanceof Date ? /./ : SNAPSHOT_OBJECTS;
-    if (!isNextOffer && !facts.hasUncheckedDamage(unreadObjects))
-      yield 'an offered restore point is refused';
+    if (!isNextOffer && !facts.hasUncheckedDamage(unreadObjects)) yield 'an offered restore point is refused';
     return;
   }
   yield* judgeData(facts, answer);

@@ -100,7 +100,7 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
   );
 }
 
-/** If the API has refused `latest`, selects the older or doubtful state that it offers instead. */
+/** If the API has refused `latest` or a time, selects the older or doubtful state that it offers instead. */
 export function OfferedPointButton({
   error,
   onChange,
@@ -108,6 +108,7 @@ export function OfferedPointButton({
   const offeredPoint = error instanceof ApiProblem ? error.problem?.restorePoint : undefined;
   if (offeredPoint === undefined) return null;
   const { snapshot, revision, time } = offeredPoint;
+  const laterPoint = (error as ApiProblem).problem?.laterRestorePoint;
   return (
     <Group>
       <Button variant="default" onClick={() => onChange(offeredPoint)}>
@@ -117,6 +118,11 @@ export function OfferedPointButton({
             ? 'Use the last write before that'
             : `Use snapshot ${snapshot}`}
       </Button>
+      {laterPoint !== undefined && (
+        <Button variant="default" onClick={() => onChange(laterPoint)}>
+          Use the later state
+        </Button>
+      )}
     </Group>
   );
 }

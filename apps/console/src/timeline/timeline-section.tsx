@@ -5,7 +5,7 @@ import { Link } from 'wouter';
 import { api } from '../api/client.ts';
 import { hasContinuousBackup, type Cluster } from '../api/clusters.ts';
 import { type Snapshot } from '../cluster/cluster-queries.ts';
-import { PointPicker, RestorePointSummary } from '../snapshot/point-picker.tsx';
+import { OfferedPointButton, PointPicker, RestorePointSummary } from '../snapshot/point-picker.tsx';
 import {
   type PointChoice,
   NEWEST_WRITE,
@@ -133,6 +133,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
           {resolvedPoint !== undefined && <RestorePointSummary point={resolvedPoint} />}
         </div>
         {pointQueryResult.error !== null && <ErrorAlert error={pointQueryResult.error} />}
+        <OfferedPointButton error={pointQueryResult.error} onChange={selectRestorePoint} />
       </Stack>
     </Card>
   );

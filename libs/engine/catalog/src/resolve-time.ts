@@ -133,7 +133,10 @@ export async function resolveRestorePointAtTime(
     await requireUnambiguousLatest({ cluster, summary: lastStateBeforeTime.timeline.snapshots.at(-1)! });
   const requireCertain = ({ point, doubt }: Candidate): Resolved => {
     if (doubt === undefined) return point;
-    const refusal = buildUncertainTimeError(time, point, doubt, { damagedIds, lastKnownState: lastStateBeforeTime });
+    const refusal = buildUncertainTimeError(time, point, doubt, {
+      damagedIds,
+      lastKnownState: lastStateBeforeTime,
+    });
     if (!allowsUncertainty) throw refusal;
     return { ...point, warnings: [`${refusal.message}. Revision ${point.revision!} is used`] };
   };
@@ -373,7 +376,12 @@ function toRenewalCandidate(snapshot: SnapshotSummary, renewal: RevisionAtTime, 
   // A rollback does not fit between two renewals that are seconds apart.
   const toleranceMs = renewal.next === undefined ? COARSEST_STEP_MS : MAX_TIME_UNCERTAINTY_MS;
   const warning = findUnwatchedWarning({ ...renewal, seenAtMs: +written }, time, toleranceMs);
-  const point = { snapshot: snapshot.id, revision, at: { ...renewal, uncertaintyMs }, warnings: warning === undefined ? [] : [warning] };
+  const point = {
+    snapshot: snapshot.id,
+    revision,
+    at: { ...renewal, uncertaintyMs },
+    warnings: warning === undefined ? [] : [warning],
+  };
   if (uncertaintyMs <= MAX_TIME_UNCERTAINTY_MS) return { point, doubt: undefined };
   const cause = `the last earlier write with a known time was at ${written.toISOString()}`;
   return { point, doubt: { cause, later: { snapshot: snapshot.id, revision: uncertainUpTo! } } };

@@ -51,15 +51,27 @@ export function buildUncertainTimeError(
 ): SnapshotOperationError {
   const { revision, uncertaintyMs = 0 } = at!;
   const intact = known.lastKnownState && findLastRestorableRevision(known.lastKnownState, known.damagedIds);
-  const isDamaged = known.damagedIds.has(snapshot) || (known.lastKnownState?.state.revision === revision && intact?.revision !== revision);
-  const earlier = isDamaged ? intact && { snapshot: intact.base.id, revision: intact.revision } : { snapshot, revision };
+  const isDamaged =
+    known.damagedIds.has(snapshot) ||
+    (known.lastKnownState?.state.revision === revision && intact?.revision !== revision);
+  const earlier = isDamaged
+    ? intact && { snapshot: intact.base.id, revision: intact.revision }
+    : { snapshot, revision };
   const earlierAdvice = isDamaged
     ? describeNearestRestorePoint(known)
     : `Revision ${revision} of snapshot ${snapshot} has no later write, but can be up to ${formatDuration(uncertaintyMs)} older.`;
-  return new SnapshotOperationError('moment.doubtful', `the state at ${time.toISOString()} is not known: ${cause}`, {
-    advice: `${earlierAdvice} ${describePointAfterTime(later)}`.trim(),
-    context: { snapshot, time: time.toISOString(), ...(earlier === undefined ? later && offerPoint(later) : offerPoint(earlier, later)) },
-  });
+  return new SnapshotOperationError(
+    'moment.doubtful',
+    `the state at ${time.toISOString()} is not known: ${cause}`,
+    {
+      advice: `${earlierAdvice} ${describePointAfterTime(later)}`.trim(),
+      context: {
+        snapshot,
+        time: time.toISOString(),
+        ...(earlier === undefined ? later && offerPoint(later) : offerPoint(earlier, later)),
+      },
+    },
+  );
 }
 
 function describePointAfterTime(point: PointAfterTime | undefined): string {
@@ -211,7 +223,10 @@ function findLastRestorableRevision({ timeline, state }: LastKnownState, damaged
 }
 
 /** Names the last state that is known to be from before the requested time. */
-function describeNearestRestorePoint({ lastKnownState, damagedIds }: Pick<UnresolvedTime, 'damagedIds' | 'lastKnownState'>): string {
+function describeNearestRestorePoint({
+  lastKnownState,
+  damagedIds,
+}: Pick<UnresolvedTime, 'damagedIds' | 'lastKnownState'>): string {
   const nearestPoint = lastKnownState && findLastRestorableRevision(lastKnownState, damagedIds);
   if (nearestPoint === undefined) return '';
   const { base, revision } = nearestPoint;

@@ -99,7 +99,11 @@ export class UserChangeSnapshots {
   }
 
   async #isStored({ etcdCluster, timeline }: Chain, setting: AuthSetting): Promise<boolean> {
-    const { withStoredCluster, limitConcurrency = (work) => work(), signal } = this.#options;
+    const {
+      withStoredCluster,
+      limitConcurrency = <T>(work: () => Promise<T>) => work(),
+      signal,
+    } = this.#options;
     const timelineNumber = await unlessAborted(timeline, signal);
     const newest = await limitConcurrency(() =>
       withStoredCluster((cluster) =>
@@ -116,7 +120,10 @@ export class UserChangeSnapshots {
 
   #reportFailure(error: unknown): void {
     if (this.#options.signal.aborted) return;
-    if (!isKlosetError(error) || error.code === 'key.ended') return this.#fail(error);
+    if (!isKlosetError(error) || error.code === 'key.ended') {
+      this.#fail(error);
+      return;
+    }
     // The watch reports an etcd that is unavailable.
     const isInterruption = error instanceof EtcdError && (error.retryable || error.code === 'etcd.cancelled');
     if (isInterruption || this.#hasWarned) return;
