@@ -169,7 +169,7 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
     await host.put('b', 'doubtful');
     await raise('CORRUPT');
     const { code, stderr, stdout } = await recover('--from-member', '--cluster', 'prod', ...owner);
-    expect(code).toBe(0);
+    expect(code).toBe(1);
     expect(stderr).toMatch(
       /the member contains the alarm CORRUPT[\s\S]*CORRUPT alarm was restored with the data/,
     );

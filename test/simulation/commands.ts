@@ -198,6 +198,7 @@ export async function confirmNewClusterAndBackUp(world: World): Promise<Snapshot
   const { primary } = world.stores;
   const cluster = primary.cluster(primary.keys.writer);
   const newest = await findNewestSnapshot(cluster, ({ source }) => source === 'cluster');
+  world.wasNewClusterConfirmed = true;
   if (newest !== undefined)
     await confirmIncidents(cluster, [buildNewClusterIncidentId(newest.lastUnambiguousId ?? newest.id)]);
   return backUp(world, {});

@@ -123,6 +123,8 @@ export class World {
   readonly imports = new Map<HostProcess, { readonly disk: Disk; readonly isDated: boolean }>();
   /** The snapshots with which an operator declared that the name refers to a new cluster. */
   readonly declaredSnapshotIds = new Set<string>();
+  /** Whether an operator has begun such a declaration. */
+  wasNewClusterConfirmed = false;
   readonly violations: Violation[] = [];
   readonly log: string[] = [];
   /** Makes every value unique. */

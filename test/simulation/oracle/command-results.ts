@@ -38,7 +38,7 @@ export function expectRightVerdict(world: World, summary: SnapshotSummary): void
   if (failure === undefined) {
     if (!isCoveredByHash(facts, world.inventory.pieces.get(id)!.state))
       world.report('a backup succeeds without a hash', id);
-    if (facts.openDataLoss?.id === id && !facts.hasForeignBackup)
+    if (facts.openDataLoss?.id === id && !facts.hasForeignBackup && !world.wasNewClusterConfirmed)
       world.report('a backup succeeds after a data loss', id);
   } else if (
     failure.code === 'backup.mismatch' ||

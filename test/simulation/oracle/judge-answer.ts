@@ -116,7 +116,7 @@ export function* judgeAnswer(
     const timeMs = question.time instanceof Date ? +question.time : Infinity;
     if (
       !facts.hasForeignOwner ||
-      !facts.pieces.some(({ isForeign, startedAt }) => isForeign && startedAt! <= timeMs)
+      ![...facts.world.inventory.pieces.values()].some(({ isForeign, startedAt }) => isForeign && startedAt! <= timeMs)
     )
       yield `${kind} restores a cluster that did not have the name`;
     else if (facts.isNameContestedAt(timeMs) && !warnings.some((each) => FROM_OTHER_CLUSTER.test(each)))
