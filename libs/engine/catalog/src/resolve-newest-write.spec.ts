@@ -324,6 +324,15 @@ describe('an imported file that is the latest snapshot', () => {
     expect(await prod.resolve({ name: 'J' })).toEqual(['J itself']);
   });
 
+  it('is refused without a backup of the cluster, if an earlier file has a higher revision', async () => {
+    prod = await StoredCluster.create();
+    await prod.backUp('I', 81, 20, IMPORTED);
+    await prod.backUp('J', 61, 30, IMPORTED);
+    expect(await resolveNow()).toEqual(['moment.doubtful', containing('J has the latest time'), 'To use the higher revision, name snapshot I.']);
+    await prod.backUp('K', 81, 40, IMPORTED);
+    expect(await resolveNow()).toEqual(['K itself']);
+  });
+
   it('has the newest write if its revision is higher too', async () => {
     await prod.backUp('I', 11, 20, IMPORTED);
     expect(await resolveNow()).toEqual([

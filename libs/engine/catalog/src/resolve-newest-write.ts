@@ -85,6 +85,7 @@ export async function resolveNewestRestorePoint(
   if (summary.source === 'cluster' && undoneIds.size === 0) await requireUnambiguousLatest(namedSnapshot);
   if (latestSnapshot.id !== summary.id || summary.source === 'file')
     await requireUnambiguousLatest({ cluster, summary: latestSnapshot });
+  if (isImportedFileTimeline(timeline)) requireHighestImport(history, latestSnapshot);
   const importedSnapshot = findNewerImport(history.timelines, timeline);
   if (importedSnapshot !== undefined) {
     const end = {
@@ -154,6 +155,20 @@ async function findUndoneEtcdClusters({ cluster, summary }: NamedSnapshot): Prom
   if (clusterId === undefined) return new Set();
   const undoneIds = await readUndoneEtcdClusters(cluster, new Date(getObservationTimeMs(summary)));
   return undoneIds.has(clusterId) ? undoneIds : new Set();
+}
+
+/** A copied file gets a new time, but a restore lowers the revision too. Without a backup of the cluster, nothing shows which it was. */
+function requireHighestImport({ timelines }: StoredHistory, latest: SnapshotSummary): void {
+  const highest = timelines
+    .flatMap(({ snapshots }) => snapshots)
+    .filter(({ lastUnambiguousId }) => lastUnambiguousId === undefined)
+    .reduce((found, each) => (each.revision > found.revision ? each : found), latest);
+  if (highest !== latest)
+    throw refuseLatest(
+      `the imported file ${latest.id} has the latest time, but only revision ${latest.revision}. It may be a copy of an old file, because ${highest.id} has revision ${highest.revision}`,
+      { snapshot: highest.id },
+      'the higher revision',
+    );
 }
 
 function withoutEtcdClusters(history: StoredHistory, ids: ReadonlySet<string>): StoredHistory {
