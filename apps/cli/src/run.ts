@@ -15,7 +15,7 @@ import {
   normalizeBooleanFlags,
 } from './options/resolve-options.ts';
 import { exitCodeForError, formatFailure } from './output/failure.ts';
-import { formatOfferedCommand } from './output/offered-command.ts';
+import { formatOfferedCommand } from './offered-command.ts';
 import { createEscapingWriter, prepareMessage } from './output/escaping-writer.ts';
 import { createReporter } from './output/report.ts';
 import { measureTerminal } from './output/terminal/fit-text.ts';

@@ -195,7 +195,7 @@ const SCENARIOS = {
   },
   'an open mass deletion': async ({ client, put, backUp }) => {
     const prefix = '/registry/configmaps/many/';
-    await Promise.all(Array.from({ length: 300 }, (_, index) => put(prefix + index)));
+    await Promise.all(Array.from({ length: 300 }, (_, index) => put(`${prefix}${index}`)));
     const before = await backUp();
     await client.delete(prefix, `${prefix}z`);
     const { revision } = await backUp();

@@ -116,7 +116,9 @@ export function* judgeAnswer(
     const timeMs = question.time instanceof Date ? +question.time : Infinity;
     if (
       !facts.hasForeignOwner ||
-      ![...facts.world.inventory.pieces.values()].some(({ isForeign, startedAt }) => isForeign && startedAt! <= timeMs)
+      ![...facts.world.inventory.pieces.values()].some(
+        ({ isForeign, startedAt }) => isForeign && startedAt! <= timeMs,
+      )
     )
       yield `${kind} restores a cluster that did not have the name`;
     else if (facts.isNameContestedAt(timeMs) && !warnings.some((each) => FROM_OTHER_CLUSTER.test(each)))
@@ -184,7 +186,13 @@ export function* judgeOffer(
     const isNextOffer = refusal.code === 'snapshot.ambiguous' && answer.offered !== undefined;
     // The refusal of a time reads no rows of the change log, so it cannot know of their damage before a check.
     const unreadObjects = question.time instanceof Date ? /./ : SNAPSHOT_OBJECTS;
-    if (!isNextOffer && !facts.hasUncheckedDamage(unreadObjects)) yield 'an offered restore point is refused';
+    // A time that only a damaged snapshot holds has no intact point to offer.
+    const isBaseDamaged =
+      question.time instanceof Date &&
+      answer.code.startsWith('object.') &&
+      facts.damagedObjects(SNAPSHOT_OBJECTS).length > 0;
+    if (!isNextOffer && !isBaseDamaged && !facts.hasUncheckedDamage(unreadObjects))
+      yield 'an offered restore point is refused';
     return;
   }
   yield* judgeData(facts, answer);

@@ -328,7 +328,11 @@ describe('an imported file that is the latest snapshot', () => {
     prod = await StoredCluster.create();
     await prod.backUp('I', 81, 20, IMPORTED);
     await prod.backUp('J', 61, 30, IMPORTED);
-    expect(await resolveNow()).toEqual(['moment.doubtful', containing('J has the latest time'), 'To use the higher revision, name snapshot I.']);
+    expect(await resolveNow()).toEqual([
+      'moment.doubtful',
+      containing('J has the latest time'),
+      'To use the higher revision, name snapshot I.',
+    ]);
     await prod.backUp('K', 81, 40, IMPORTED);
     expect(await resolveNow()).toEqual(['K itself']);
   });

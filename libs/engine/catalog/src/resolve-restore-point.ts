@@ -25,11 +25,7 @@ import {
   type Store,
   withReadMemo,
 } from '@etcd-kloset/kloset';
-import {
-  describeSnapshotOrigin,
-  findAmbiguousLatestWarning,
-  requireUnambiguousLatest,
-} from '@etcd-kloset/restore';
+import { describeSnapshotOrigin, findAmbiguousLatestWarning } from '@etcd-kloset/restore';
 import { replaceContradictedBase } from './doubtful-snapshots.ts';
 import { resolveNewestRestorePoint } from './resolve-newest-write.ts';
 import { resolveRestorePointAtRevision } from './resolve-revision.ts';

@@ -4,9 +4,9 @@ import {
   formatShellCommand,
   type NamedPoint,
 } from '@etcd-kloset/errors';
-import { type CommandDefinition } from '../commands/command.ts';
-import { copyCommandLineOptionsExcept } from '../options/typed-options.ts';
-import { PROGRAM } from '../version.ts';
+import { type CommandDefinition } from './commands/command.ts';
+import { copyCommandLineOptionsExcept } from './options/typed-options.ts';
+import { PROGRAM } from './version.ts';
 
 /**
  * Repeats a refused command line with each restore point that the refusal offers.
