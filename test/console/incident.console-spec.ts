@@ -68,7 +68,7 @@ await describeWith(requirePrograms(), 'the console after a data loss', (programs
     await page.getByRole('row').filter({ hasText: 'Backup failed' }).getByRole('link').first().click();
     await page.getByText('Error backup.after-data-loss').waitFor();
     await page.getByRole('link', { name: 'Open the snapshot' }).click();
-    await page.getByText('earlier data missing').first().waitFor();
+    await page.getByText('This snapshot lacks the data of snapshot').waitFor();
   });
 
   it('refuses to browse the newest write, and offers the last one before the loss', async () => {

@@ -1,4 +1,4 @@
-import { bodyOf, type components } from '@etcd-kloset/client';
+import { ApiProblem, bodyOf, type components } from '@etcd-kloset/client';
 import {
   Group,
   Alert,
@@ -94,24 +94,32 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
   const procedure =
     recoveryProcedures.find(({ name }) => name === getUrlParameter('procedure')) ?? recoveryProcedures[0];
   const { canDownload } = useStorePermissions({ store: point?.store ?? '' });
+  // Only a plan of `latest` refuses doubtful data and offers the point before a mass deletion, because an id is a consent.
+  const isNewestWrite = snapshot === NEWEST_WRITE.snapshot && requestedPoint.time === NEWEST_WRITE.time;
+  const planPath = isNewestWrite ? { snapshot } : path;
   const planParameters = {
     cluster,
     store: point?.store,
-    revision: point?.atRevision,
+    revision: isNewestWrite ? undefined : point?.atRevision,
     // `recover` and a RestoreRun bump the revision of every cluster.
     bump: procedure?.name === 'download' ? 'kubernetes' : 'always',
   } as const;
   // The plan decrypts the restore point. That can take minutes, so the commands do not wait for it.
   const restorePlanQuery = useQuery({
-    queryKey: ['restore-plan', path, planParameters],
+    queryKey: ['restore-plan', planPath, planParameters],
     queryFn: ({ signal }) =>
       bodyOf(
-        api.GET('/v1/snapshots/{snapshot}/restore-plan', { params: { path, query: planParameters }, signal }),
+        api.GET('/v1/snapshots/{snapshot}/restore-plan', {
+          params: { path: planPath, query: planParameters },
+          signal,
+        }),
       ),
     enabled: canDownload && procedure !== undefined,
     staleTime: 'static',
     gcTime: 0,
   });
+  const isPlanRefused =
+    restorePlanQuery.error instanceof ApiProblem && restorePlanQuery.error.code === 'moment.doubtful';
   // Remember the last response, so that the drop-downs stay visible while the commands for a new selection load.
   const [lastLoadedRecovery, setLastLoadedRecovery] = useState<Recovery>();
   if (proceduresQuery.data !== undefined && proceduresQuery.data !== lastLoadedRecovery)
@@ -198,16 +206,25 @@ export default function RestoreView({ cluster }: { readonly cluster: string }) {
               recovery={proceduresQuery.data}
               plan={canDownload ? restorePlanQuery : undefined}
             />
-            <QueryResult query={proceduresQuery}>
-              {(loadedRecovery) => (
-                <RecoveryProcedures recovery={loadedRecovery} procedure={procedure!} point={resolvedPoint} />
-              )}
-            </QueryResult>
+            {!isPlanRefused && (
+              <QueryResult query={proceduresQuery}>
+                {(loadedRecovery) => (
+                  <RecoveryProcedures
+                    recovery={loadedRecovery}
+                    procedure={procedure!}
+                    point={resolvedPoint}
+                  />
+                )}
+              </QueryResult>
+            )}
           </>
         )}
       </QueryResult>
       {dataLoss === undefined && (
-        <OfferedPointButton error={pointQuery.error} onChange={selectRestorePoint} />
+        <OfferedPointButton
+          error={pointQuery.error ?? restorePlanQuery.error}
+          onChange={selectRestorePoint}
+        />
       )}
     </Stack>
   );

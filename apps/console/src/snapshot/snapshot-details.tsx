@@ -4,6 +4,7 @@ import { Link } from 'wouter';
 import { Finding, type FindingProps } from '../ui/finding.tsx';
 import { formatBytes, formatCount, formatDuration, formatCountWithNoun } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
+import { AFTER_DATA_LOSS } from '../ui/proof-status.tsx';
 import { ColdStorageRetrieval } from './cold-storage.tsx';
 import { SnapshotCopyList } from './copies.tsx';
 import { MemberHashComparison } from './proof.tsx';
@@ -54,6 +55,11 @@ function listSnapshotFindings(record: SnapshotRecord): FindingProps[] {
         ? 'etcd was rejecting writes. Find the large prefixes below, then compact, defragment and disarm the alarm.'
         : 'That member’s data differed from the others. Replace the member.',
   }));
+  if (record.insteadOf !== undefined)
+    findings.push({
+      ...AFTER_DATA_LOSS,
+      message: `This snapshot lacks the data of snapshot ${record.insteadOf}: etcd has lost its data, or another etcd is backed up under this name.`,
+    });
   if (endedKeys === true)
     findings.push({
       tone: 'error',

@@ -7871,6 +7871,11 @@ export interface components {
        * @example 20261124t193145123z-9f86d081
        */
       id: string;
+      /**
+       * @description Present if the snapshot was taken after etcd lost its data, or if two clusters seem to share this name. It is the id of the last snapshot with the earlier data. `latest` is then refused.
+       * @example 20261124t193145123z-9f86d081
+       */
+      insteadOf?: string;
       kubernetes?: {
         encrypted: {
           key: string;

@@ -101,6 +101,7 @@ export type SnapshotPage = z.infer<typeof snapshotPage>;
 export const snapshotDetailSchema = z
   .object({
     ...sharedFields,
+    insteadOf,
     copies,
     compactRevision: revision,
     source: z.enum(['cluster', 'file']),
