@@ -26,6 +26,8 @@ export async function buildConsole(folder: string): Promise<Metafile> {
     target: ['chrome120', 'firefox121', 'safari17'],
     jsx: 'automatic',
     define: { 'process.env.NODE_ENV': '"production"' },
+    // Browsers have the decoders that the other entry point contains.
+    alias: { '@exodus/bytes/encoding-lite.js': '@exodus/bytes/encoding-browser.js' },
     loader: { '.svg': 'copy' },
     entryNames: '[name]-[hash]',
     chunkNames: '[name]-[hash]',

@@ -12,6 +12,12 @@ it('a deleted end of the change log fails check and repair, and latest does not 
   chmodSync(key, 0o600);
   const run = (...words: string[]) =>
     runCommand([...words, '--store', store, '--key-file', key, '--cluster', 'lost-segment']);
+  async function expectRefusalOfLatest(): Promise<void> {
+  const { code, stderr } = await run('get', 'latest', 'k');
+  expect(code).toBe(1);
+  const advisedWords = /^ +etcd-kloset (get .*)$/m.exec(stderr)![1]!.split(' ');
+  expect(await runCommand(advisedWords)).toMatchObject({ code: 0, stdout: 'two' });
+  }
   const { middleSegment } = JSON.parse(readFileSync(path.join(folder, 'expected.json'), 'utf8')) as {
     middleSegment: string;
   };
@@ -19,14 +25,12 @@ it('a deleted end of the change log fails check and repair, and latest does not 
   expect(await run('check')).toMatchObject({ code: 0 });
   rmSync(path.join(changeLog, readdirSync(changeLog).sort().at(-1)!));
 
+  await expectRefusalOfLatest();
   expect(await run('check')).toMatchObject({
     code: 1,
     stdout: expect.stringContaining('was the newest at an earlier check') as string,
   });
   expect(await run('repair', '--yes')).toMatchObject({ code: 5 });
   expect(await run('check')).toMatchObject({ code: 0 });
-  const { code, stderr } = await run('get', 'latest', 'k');
-  expect(code).toBe(1);
-  const advisedWords = /^ +etcd-kloset (get .*)$/m.exec(stderr)![1]!.split(' ');
-  expect(await runCommand(advisedWords)).toMatchObject({ code: 0, stdout: 'two' });
+  await expectRefusalOfLatest();
 });

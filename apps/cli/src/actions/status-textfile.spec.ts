@@ -12,7 +12,7 @@ const well = {
   isLate: false,
   ageMs: 1_800_000,
   incomplete: [],
-  newest: { proof: 'proven' },
+  newest: { proof: 'proven', hashKV: [] },
   restorable: { time },
   bytes: 5000,
   lastCheck: { time, sound: false },

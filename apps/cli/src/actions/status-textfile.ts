@@ -6,6 +6,7 @@ import {
   hasNoRestoreBlockingProblem,
   listProblemMetricSamples,
   type ProblemList,
+  showsCorruptMember,
   type StoreStatus,
 } from '@etcd-kloset/health';
 import { CliError } from '../cli-error.ts';
@@ -55,7 +56,7 @@ const METRICS: readonly Metric[] = [
     name: 'kloset_snapshot_mismatch',
     help: '1 when the newest snapshot of the cluster differs from the hash of a member, 0 otherwise.',
     readClusterValue: ({ newest }) =>
-      newest && (newest.proof === 'mismatch' || listOutvotedMembers(newest).length > 0),
+      newest && showsCorruptMember({ proof: newest.proof, outvotedMembers: listOutvotedMembers(newest) }),
   },
   {
     name: 'kloset_drill_timestamp_seconds',

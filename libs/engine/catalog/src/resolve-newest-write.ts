@@ -24,7 +24,7 @@ import {
   readRecentHistory,
 } from './current-timeline.ts';
 import { describeAbandonedFollower, findFollowerLiveness } from './follower-liveness.ts';
-import { findKnownDamagedIds } from './known-damage.ts';
+import { describeLostEnd, findKnownDamagedIds } from './known-damage.ts';
 import { refuseLatest } from './refuse-latest.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
@@ -125,6 +125,7 @@ export async function resolveNewestRestorePoint(
     end.revision < getLastRevision(latestSnapshot)
       ? describeUnusableSnapshot(latestSnapshot)
       : (end.unusable ??
+        (await describeLostEnd(cluster, history, end, lastSeenMs, signal)) ??
         (await describeUnusableSnapshots(
           namedSnapshot,
           end,
