@@ -13,10 +13,10 @@ it('a deleted end of the change log fails check and repair, and latest does not 
   const run = (...words: string[]) =>
     runCommand([...words, '--store', store, '--key-file', key, '--cluster', 'lost-segment']);
   async function expectRefusalOfLatest(): Promise<void> {
-  const { code, stderr } = await run('get', 'latest', 'k');
-  expect(code).toBe(1);
-  const advisedWords = /^ +etcd-kloset (get .*)$/m.exec(stderr)![1]!.split(' ');
-  expect(await runCommand(advisedWords)).toMatchObject({ code: 0, stdout: 'two' });
+    const { code, stderr } = await run('get', 'latest', 'k');
+    expect(code).toBe(1);
+    const advisedWords = /^ +etcd-kloset (get .*)$/m.exec(stderr)![1]!.split(' ');
+    expect(await runCommand(advisedWords)).toMatchObject({ code: 0, stdout: 'two' });
   }
   const { middleSegment } = JSON.parse(readFileSync(path.join(folder, 'expected.json'), 'utf8')) as {
     middleSegment: string;

@@ -8,14 +8,14 @@ import { QueryResult, Loading, NotFound } from '../ui/query-result.tsx';
 import { Layout } from './layout.tsx';
 import StoresView from '../stores/stores-view.tsx';
 import SnapshotsView from '../snapshots/snapshots-view.tsx';
+import JobsView from '../jobs/jobs-view.tsx';
+import JobView from '../jobs/job-view.tsx';
+import EventsView from '../events/events-view.tsx';
 
 const AddClusterView = lazy(() => import('../cluster-form/add-cluster-view.tsx'));
 const ClusterView = lazy(() => import('../cluster/cluster-view.tsx'));
-const JobsView = lazy(() => import('../jobs/jobs-view.tsx'));
-const JobView = lazy(() => import('../jobs/job-view.tsx'));
 const SnapshotView = lazy(() => import('../snapshot/snapshot-view.tsx'));
 const StoreView = lazy(() => import('../stores/store-view.tsx'));
-const EventsView = lazy(() => import('../events/events-view.tsx'));
 const AuditView = lazy(() => import('../audit/audit-view.tsx'));
 const NotificationsView = lazy(() => import('../notifications/notifications-view.tsx'));
 

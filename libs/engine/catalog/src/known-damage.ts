@@ -66,5 +66,7 @@ export async function describeLostEnd(
       +parseIdTime(last) > lastSeenMs &&
       !segments.some(({ id }) => id === last),
   );
-  return lostExtent && `a check has seen the change log up to revision ${lostExtent.to}, but its end is missing`;
+  return (
+    lostExtent && `a check has seen the change log up to revision ${lostExtent.to}, but its end is missing`
+  );
 }

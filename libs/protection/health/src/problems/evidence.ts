@@ -243,7 +243,10 @@ export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
 }
 
 /** Whether the members held different data when the snapshot was taken. */
-export function showsCorruptMember({ proof, outvotedMembers = [] }: Pick<SnapshotEvidence, 'proof' | 'outvotedMembers'>): boolean {
+export function showsCorruptMember({
+  proof,
+  outvotedMembers = [],
+}: Pick<SnapshotEvidence, 'proof' | 'outvotedMembers'>): boolean {
   return proof === 'mismatch' || outvotedMembers.length > 0;
 }
 
