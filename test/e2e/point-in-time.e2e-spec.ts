@@ -154,6 +154,8 @@ await describeWith(requireEtcd(), 'point-in-time recovery', (tools) => {
   });
 
   it("verifies restore points against the hashes of etcd's compactions, and raises an alarm on a mismatch", async () => {
+    // Deleting a cluster's only key would be a mass deletion.
+    for (const key of ['a', 'b']) await prod.client.put(key, 'stays');
     const base = await put('first');
     const id = await prod.backUp();
     const early = await put('early');

@@ -301,7 +301,7 @@ await describeWith(
       },
     );
 
-    it.each(TASKS.filter((task) => JOBS[task].snapshot !== undefined))(
+    it.each(['pin', 'unpin'] as const)(
       'job %s fails, and names an unknown snapshot',
       async (task) => {
         const unknown = newTimestampedId(new Date());

@@ -23,7 +23,7 @@ type ClusterView = components['schemas']['Cluster'];
 interface Scenario {
   /**
    * Sets up the scenario on a registered cluster that has one verified snapshot. Returns the snapshot that
-   * `latest` must resolve to.
+   * `latest` must resolve to, or that its refusal must offer.
    */
   readonly arrange: (cluster: BackedUpCluster, first: string) => Promise<string | undefined>;
   /** The first health problem, and the reason that the controller gives for it. */
@@ -92,6 +92,7 @@ const SCENARIOS: Record<string, Scenario> = {
       return first;
     },
     problem: ['backup.incomplete', 'BackupIncomplete'],
+    refusal: 'moment.doubtful',
   },
   'replaced-key': {
     async arrange(cluster, first) {
@@ -130,6 +131,7 @@ const SCENARIOS: Record<string, Scenario> = {
       return first;
     },
     problem: ['change-log.unusable', 'ChangeLogUnusable'],
+    refusal: 'moment.doubtful',
   },
 };
 
@@ -223,12 +225,11 @@ await describeWith(requireRedis(), 'the CLI, the API and the controller', (redis
       const recovery = await fetch(`${system.apiUrl}/v1/snapshots/latest/recovery?cluster=${name}`, {
         headers: { authorization: `Bearer ${system.apiKey}` },
       });
-      const expected =
-        refusal === undefined ? `"snapshot":"${expectedLatest.get(name)!}"` : `"code":"${refusal}"`;
-      expect([restored.stdout + restored.stderr, await recovery.text()]).toEqual([
-        expect.stringContaining(expected),
-        expect.stringContaining(expected),
-      ]);
+      const snapshot = expectedLatest.get(name);
+      for (const answer of [restored.stdout + restored.stderr, await recovery.text()]) {
+        expect(answer).toContain(refusal === undefined ? `"snapshot":"${snapshot!}"` : `"code":"${refusal}"`);
+        if (snapshot !== undefined) expect(answer).toContain(snapshot);
+      }
     },
   );
 

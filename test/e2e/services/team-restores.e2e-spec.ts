@@ -322,10 +322,10 @@ await describeWith(
       );
     });
 
-    it('confirms the empty backup that was taken before the write-back', async () => {
-      const title = 'Incident holds restore points';
-      await expectSuccess([...(await awaitAlert(title, 'confirm')), '--yes']);
-      await awaitResolution(title);
+    it('needs no confirmation for the empty backup that was taken before the write-back', async () => {
+      const { stdout } = await expectSuccess(['status', '--cluster', 'prod']);
+      expect(stdout).toContain('healthy');
+      expect(listMessages().join('\n')).not.toContain('Incident holds restore points');
       slack.received.length = 0;
     });
 

@@ -186,7 +186,7 @@ async function check(
     onReportFailure: ({ message }) => (refusal = message),
     signal,
   });
-  for (const warning of checked.warnings) report.warn(warning);
+  for (const warning of [...checked.warnings, ...checked.skipped]) report.warn(warning);
   report.note(`checked ${formatCountWithNoun(checked.objects, 'object')}`);
   return {
     failure: findCheckFailure(checked),
@@ -197,18 +197,19 @@ async function check(
   };
 }
 
-function findCheckFailure({ problems, skipped }: CheckResult): TaskFailure | undefined {
+function findCheckFailure({ problems, skipped, needsOnlyNewerKey }: CheckResult): TaskFailure | undefined {
   if (problems.length > 0)
     return {
       code: 'store.damaged',
       message: `the check found ${formatCountWithNoun(problems.length, 'problem')}`,
       advice: 'Run `etcd-kloset check`, which names them.',
     };
-  if (skipped.length === 0) return undefined;
+  // While new keys are handed out, `key.expiring` is the one problem that names the programs with an old key.
+  if (skipped.length === 0 || needsOnlyNewerKey) return undefined;
   return {
     code: 'check.incomplete',
     message: skipped[0]!,
-    advice: 'Give the check a current key, and credentials that can read the whole store.',
+    advice: 'Give the check credentials that can read the whole store.',
   };
 }
 

@@ -120,6 +120,8 @@ export interface CheckResult {
   readonly warnings: readonly string[];
   /** What the check should have verified and could not, as sentences. The store may then be damaged although it is `sound`. */
   readonly skipped: readonly string[];
+  /** Whether the check has skipped something, and only because its key is from before a rotation. */
+  readonly needsOnlyNewerKey: boolean;
   /** Objects that were read, and their bytes. */
   readonly objects: number;
   readonly bytes: number;

@@ -76,7 +76,7 @@ export function decryptUnlessKeyTooOld<T>(
   } catch (error) {
     if (!(error instanceof KlosetStoreError) || error.code !== 'key.epoch' || cluster?.ring.role === 'owner')
       throw error;
-    report.skipped.push(`some objects could not be decrypted: ${error.message}`);
+    report.undecrypted.push(`some objects could not be decrypted: ${error.message}`);
     return undefined;
   }
 }

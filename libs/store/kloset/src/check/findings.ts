@@ -82,6 +82,7 @@ export interface Report {
   readonly problems: CheckProblem[];
   readonly warnings: string[];
   readonly skipped: string[];
+  readonly undecrypted: string[];
   /** The digests for which damage notes were written. */
   readonly noted: string[];
   /** The names of the objects that were restored. */
@@ -119,6 +120,7 @@ export function createCheckTracker(progress: ((done: CheckProgress) => void) | u
     problems: [],
     warnings: [],
     skipped: [],
+    undecrypted: [],
     noted: [],
     putBack: [],
     snapshots: [],
