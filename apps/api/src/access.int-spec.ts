@@ -1,6 +1,11 @@
 import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { hasRole, ROLES } from '@etcd-kloset/platform';
-import { parseCredential } from '@etcd-kloset/kloset';
+import {
+  clusterConfigObjectName,
+  parseCredential,
+  readClusterDefinition,
+  recordAccess,
+} from '@etcd-kloset/kloset';
 import { ROUTES } from './contract/route-table.ts';
 import { type Route } from './contract/route.ts';
 import { call, type CallOptions, until, untilScanned } from './spec-support/call.ts';
@@ -264,6 +269,63 @@ await describeWith(tools, 'access control of the API:', ([program]) => {
       expect(await listed('green-admin')).toEqual([]);
     }
     await again.close();
+  });
+
+  it('keeps a name with its last team after the backups and definitions have expired', async () => {
+    const params = { cluster: 'staging' };
+    const bodyOf = (team: string) => ({ store: 'main', endpoints: ['http://127.0.0.1:1'], labels: { team } });
+    const credentials = { auth: { user: 'root' }, credentials: { password: 'only-for-red' } };
+    await call(api, 'putCluster', 201, {
+      key: 'red-admin',
+      params,
+      body: { ...bodyOf('red'), ...credentials },
+    });
+    await call(api, 'deleteCluster', 204, { key: 'red-admin', params });
+    await call(api, 'putCluster', 403, { key: 'green-admin', params, body: bodyOf('green') });
+    await store.asOwner('staging', async (cluster) => {
+      await cluster.store.storage.delete(clusterConfigObjectName(cluster.id, 1));
+      expect((await readClusterDefinition(cluster))?.lastDefinition).not.toHaveProperty('payload');
+    });
+    const again = await startTestApi({ redisUrl: redis.url, stores: { main: store } });
+    await untilScanned(again, 'main');
+    await again.boot.registry.rebuildCache();
+    await call(again, 'putCluster', 403, { key: 'green-admin', params, body: bodyOf('green') });
+    await call(again, 'putCluster', 201, { key: 'red-admin', params, body: bodyOf('red') });
+    await again.close();
+  });
+
+  it('gives no team a name that has only an audit trail', async () => {
+    await store.asOwner('journal-only', (cluster) =>
+      recordAccess(cluster, { action: 'read', detail: 'ls' }, { warn: () => undefined }),
+    );
+    const request = {
+      params: { cluster: 'journal-only' },
+      body: { store: 'main', endpoints: ['http://127.0.0.1:1'], labels: { team: 'red' } },
+    };
+    await call(api, 'putCluster', 403, { ...request, key: 'red-admin' });
+    await call(api, 'putCluster', 201, request);
+  });
+
+  it.each([
+    ['auth.passwordFile', { auth: { user: 'root', passwordFile: 'green/password' } }],
+    ['tls.caFile', { tls: { caFile: 'green/ca.pem' } }],
+    ['tls.keyFile', { tls: { certFile: 'green/c.pem', keyFile: 'green/k.pem' } }],
+    ['attach[0]', { attach: ['green/ca.key'] }],
+  ])('refuses %s from a limited administrator without a secrets folder', async (field, files) => {
+    const key = 'red-admin';
+    const body = { store: 'main', endpoints: ['http://127.0.0.1:1'], labels: { team: 'red' }, ...files };
+    const params = { cluster: `red-${field}` };
+    const refusals = [
+      await call(api, 'putCluster', 422, { key, params, body }),
+      await call(api, 'testConnection', 422, { key, body }),
+    ];
+    // Nor may it redirect the files that the platform team has given to its cluster.
+    await call(api, 'putCluster', 201, { params, body });
+    refusals.push(
+      await call(api, 'patchCluster', 422, { key, params, body: { endpoints: ['http://127.0.0.1:2'] } }),
+    );
+    for (const refusal of refusals) expect(refusal.body.detail).toContain(`${field} names a file`);
+    await call(api, 'deleteCluster', 204, { key, params });
   });
 
   it('reports the permissions of the caller', async () => {

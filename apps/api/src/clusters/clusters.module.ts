@@ -3,6 +3,7 @@ import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts'
 import { InventoryModule } from '../inventory/inventory.module.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { ClusterViewService } from './cluster-view.service.ts';
+import { ClusterNamesService } from './cluster-names.service.ts';
 import { ClustersController } from './clusters.controller.ts';
 import { ClustersService } from './clusters.service.ts';
 import { ClusterTasks } from './clusters.tasks.ts';
@@ -14,7 +15,7 @@ import { ProblemsModule } from '../problems/problems.module.ts';
 @Module({
   imports: [ClusterAccessModule, InventoryModule, ProblemsModule, StoreIndexModule],
   controllers: [ClustersController, SchedulesController],
-  providers: [ClustersService, ClusterViewService, ProbeService, ClusterTasks],
-  exports: [ClustersService, ClusterViewService],
+  providers: [ClusterNamesService, ClustersService, ClusterViewService, ProbeService, ClusterTasks],
+  exports: [ClusterNamesService, ClustersService, ClusterViewService],
 })
 export class ClustersModule {}

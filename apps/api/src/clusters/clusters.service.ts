@@ -26,16 +26,9 @@ import { type Page, type PageRequest, paginate } from '../http/pagination.ts';
 import { ReadingsService } from '../store-index/readings.service.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { describeSchedule } from '../schedules/due-times.ts';
-import { findOwnerLabels } from '../snapshots/find-owner-labels.ts';
 import { resetScheduleState } from '../schedules/start-due-backups.ts';
-import {
-  IndexRefreshService,
-  retryAndListUnscannedStores,
-  unscannedStoreError,
-} from '../store-index/index-refresh.service.ts';
-import { waitForAllWithTimeout } from '../store-index/wait-for-all.ts';
-import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
+import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
+import { ClusterNamesService } from './cluster-names.service.ts';
 import { ClusterViewService } from './cluster-view.service.ts';
 import { findDefinitionWarnings } from './definition-warnings.ts';
 import { applyMergePatch } from './merge-patch.ts';
@@ -59,7 +52,7 @@ export class ClustersService {
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(ClusterEvidenceService) private readonly evidence!: ClusterEvidenceService;
   @Inject(ReadingsService) private readonly readings!: ReadingsService;
-  @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
+  @Inject(ClusterNamesService) private readonly names!: ClusterNamesService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(ClusterViewService) private readonly clusterViews!: ClusterViewService;
 
@@ -90,7 +83,7 @@ export class ClustersService {
    * Registers a cluster or replaces its definition, and writes it to the store.
    *
    * An API key that is limited to some clusters cannot change a cluster that it does not see, create one that
-   * it would not see, or take a name that has another team's backups. The cluster's secret files resolve in
+   * it would not see, or take a name that another team has used. The cluster's secret files resolve in
    * the `secretsFolder` of the key that saved it last.
    *
    * @param expectedVersion `new` if the cluster must not exist, or the version that it must still have
@@ -126,7 +119,7 @@ export class ClustersService {
     }
     const isNew = existingCluster === undefined;
     if (isNew) {
-      await this.#requireAccessToExistingBackups(principal, name);
+      await this.names.requireAvailableTo(principal, name);
       // Discard the schedule and RPO state of any earlier cluster with this name.
       await resetScheduleState(this.redis, name);
     }
@@ -134,12 +127,12 @@ export class ClustersService {
     if (isNew || haveDifferentBackupTargets(existingCluster.labels, definition.labels ?? {}))
       await this.evidence.recordRegistration(definition);
     // Expecting the version that was checked above detects a concurrent change.
-    const { secretsFolder } = principal;
+    const { secretsFolder, clusters } = principal;
     const cluster = await this.redisMonitor.runIfAvailable(() =>
       this.boot.registry.save(
         definition,
         expectedVersion ?? existingCluster?.version ?? 'new',
-        { secretsFolder },
+        { secretsFolder, clusters },
         hostFiles,
       ),
     );
@@ -147,41 +140,6 @@ export class ClustersService {
     noteAccess({ details: { cluster: describeDefinitionChange(existingCluster, cluster) } });
     await this.#emitChange(isNew ? 'cluster.registered' : 'cluster.changed', cluster, principal.name);
     return { view: await this.#describeWithWarnings(principal, cluster), isNew };
-  }
-
-  /**
-   * Registering a cluster grants access to all backups under its name, in every store. Such backups can exist from the CLI
-   * or from a removed cluster. The last definition decides who owns them, or else the newest snapshot.
-   *
-   * @throws ApiError `auth.limited`; KlosetError if a store has never been scanned
-   */
-  async #requireAccessToExistingBackups(principal: Principal, cluster: string): Promise<void> {
-    if (principal.clusters === undefined) return;
-    for (const snapshot of await this.findNewestSnapshotsOfName(cluster)) {
-      // Only the whole list has the labels of a cluster that has left the configuration file.
-      await this.clusterAccess.listAll();
-      const labels =
-        this.clusterAccess.getLabels(cluster) ?? (await findOwnerLabels(this.boot.stores, snapshot));
-      if (!maySeeCluster(principal, labels)) throw foreignBackupsError(cluster);
-    }
-  }
-
-  /** Finds the newest snapshot under a name in each store. @throws KlosetError if a store has never been scanned */
-  async findNewestSnapshotsOfName(
-    cluster: string,
-  ): Promise<{ store: string; cluster: string; id: string }[]> {
-    const { storeIndex } = this;
-    const [unscannedStore] = await retryAndListUnscannedStores(storeIndex, { cluster });
-    if (unscannedStore !== undefined) throw unscannedStoreError(unscannedStore);
-    // A snapshot may have been written since the last scan.
-    await waitForAllWithTimeout(
-      storeIndex.listStoreStates().map(({ name }) => storeIndex.updateCluster(name, cluster)),
-      STORE_SCAN_TIMEOUT_MS,
-    );
-    return storeIndex.listStoreStates().flatMap((state) => {
-      const { newest } = findNewestClusterSnapshots(state, cluster);
-      return newest === undefined ? [] : { store: state.name, cluster, id: newest.id };
-    });
   }
 
   /** Applies a JSON merge patch to a cluster's definition. */
@@ -382,14 +340,3 @@ function invalidDefinitionError(path: string, message: string): PlatformError {
 
 /** If a store does not answer within this time, the indexed state is used. */
 const STORE_SCAN_TIMEOUT_MS = 5000;
-
-function foreignBackupsError(cluster: string): ApiError {
-  return new ApiError(
-    'auth.limited',
-    `There are backups under the name ${JSON.stringify(cluster)} that your key may not see.`,
-    {
-      advice:
-        'Give the cluster another name, or register it with an API key that has access to all clusters.',
-    },
-  );
-}

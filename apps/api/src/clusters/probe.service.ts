@@ -83,14 +83,14 @@ export async function loadRegisteredConnection(
  */
 async function createUnsavedConnectionLoader(
   { config, registry }: Dependencies,
-  { secretsFolder }: Principal,
+  { secretsFolder, clusters }: Principal,
   unsavedDefinition: Partial<ClusterRequest> & Pick<ClusterRequest, 'endpoints'>,
   savedCluster: RegisteredCluster | undefined,
 ): Promise<() => Connection> {
   const { definition, credentials } = await mergeCredentials(
     parseDefinitionFromRequest(
       { name: savedCluster?.name ?? 'unsaved', store: 'unsaved', ...unsavedDefinition },
-      { secretsFolder },
+      { secretsFolder, clusters },
     ),
     unsavedDefinition.credentials,
     savedCluster && {

@@ -1,11 +1,10 @@
 import { probeForBackup } from '@etcd-kloset/backup';
 import { type RedisHandle } from '@etcd-kloset/jobs/internal';
-import { clusterByName, readClusterDefinition } from '@etcd-kloset/kloset';
 import { backsItselfUp, BOOT, type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
 import { formatDuration, MINUTE_MS } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
-import { ClustersService } from '../clusters/clusters.service.ts';
+import { ClusterNamesService } from '../clusters/cluster-names.service.ts';
 import { loadRegisteredConnection } from '../clusters/probe.service.ts';
 import { type JoinReport } from '../contract/routes/join.ts';
 import { readClusterRecords } from '../problems/cluster-records.ts';
@@ -21,24 +20,20 @@ export class JoinOwnershipService {
   @Inject(BOOT) private readonly boot!: Boot;
   @Inject(REDIS) private readonly redis!: RedisHandle;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
-  @Inject(ClustersService) private readonly clusters!: ClustersService;
+  @Inject(ClusterNamesService) private readonly names!: ClusterNamesService;
 
   /**
    * Reads the definition from its store instead of the Redis cache, and checks that the reporting cluster may replace it.
    *
-   * @param store the store for a new cluster
    * @returns undefined if the name has never been used
    * @throws ApiError `join.name-taken`, `join.other-etcd`
    */
-  async requireOwnName(
-    name: string,
-    store: string,
-    report: JoinReport,
-  ): Promise<RegisteredCluster | undefined> {
+  async requireOwnName(name: string, report: JoinReport): Promise<RegisteredCluster | undefined> {
     const { registry } = this.boot;
     const isUsed =
       (await this.redisMonitor.runIfAvailable(() => registry.get(name))) !== undefined ||
-      (await this.#hasTraces(name, store));
+      registry.getRemovedClusterLabels(name) !== undefined ||
+      (await this.names.listStoresWithObjects(name)).length > 0;
     if (!isUsed) return undefined;
     const cluster = await this.redisMonitor.runIfAvailable(() => registry.getFromStore(name));
     if (cluster?.join?.id !== deriveJoinId(report)) throw nameTakenError(name, report);
@@ -53,17 +48,6 @@ export class JoinOwnershipService {
       readClusterRecords(this.redis, [name], now),
     );
     return +now - Date.parse(record!.joinConfirmedAt);
-  }
-
-  /** Whether a name without a definition is that of a retired cluster, or has backups. */
-  async #hasTraces(name: string, store: string): Promise<boolean> {
-    const { registry, stores } = this.boot;
-    if (registry.getRemovedClusterLabels(name) !== undefined) return true;
-    if ((await this.clusters.findNewestSnapshotsOfName(name)).length > 0) return true;
-    const openedStore = await stores.open(store, 'read');
-    return (
-      (await readClusterDefinition(clusterByName(openedStore.store, openedStore.ring, name))) !== undefined
-    );
   }
 
   /** A restored copy of a cluster knows its secret, but has another etcd. It may replace only an original that is gone. */

@@ -72,7 +72,7 @@ export class JoinService {
 
   async update(joinKey: JoinKeyConfig, name: string, update: JoinUpdate): Promise<JoinUpdateResult> {
     if (joinKey.portForward && update.apiServer === undefined) throw missingApiServerError();
-    const existingCluster = await this.ownership.requireOwnName(name, joinKey.store, update);
+    const existingCluster = await this.ownership.requireOwnName(name, update);
     const { view, isNew } = await this.clusters.save(
       { name: joinKey.name, role: [], clusters: undefined, secretsFolder: existingCluster?.secretsFolder },
       buildJoinedDefinition(name, existingCluster, joinKey, update),
@@ -97,7 +97,7 @@ export class JoinService {
     const cluster = await this.redisMonitor.runIfAvailable(() => this.boot.registry.get(name));
     return cluster?.join?.id === deriveJoinId(report) && hasReportedConnection(cluster, joinKey, report)
       ? cluster
-      : this.ownership.requireOwnName(name, joinKey.store, report);
+      : this.ownership.requireOwnName(name, report);
   }
 
   async #needsUpdate(

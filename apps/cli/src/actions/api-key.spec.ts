@@ -102,12 +102,6 @@ describe('api-key', () => {
     await expect(output('--name', 'a', '--role', ',')).rejects.toThrow();
   });
 
-  it('warns if a label-limited admin key has no secrets folder', async () => {
-    const { errors } = await outputs('--name', 'a', '--role', 'admin', '--label', 'team=a');
-    expect(errors).toMatch(/^warning: .*--secrets-folder.*\n$/);
-    await output('--name', 'a', '--role', 'viewer', '--label', 'team=a');
-  });
-
   it('works without labels, and prints the same information with --json', async () => {
     const document = JSON.parse(await output('--name', '1', '--role', 'admin', '--json')) as Record<
       string,

@@ -23,11 +23,6 @@ export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report
     );
   const roleOrRoles = roles.length === 1 ? roles[0]! : roles;
   const { token, hash } = newApiKey(name);
-  if (roles.includes('admin') && options.label.length > 0 && secretsFolder === undefined) {
-    report.warn(
-      'This key can use the secret files of all clusters, whatever their labels. Create it with --secrets-folder instead.',
-    );
-  }
   const optionalSettings = {
     ...(secretsFolder !== undefined && { secretsFolder }),
     ...(allowedKeyPrefixes.length > 0 && { keyPrefixes: allowedKeyPrefixes }),

@@ -47,7 +47,7 @@ export const apiKeyOptions = {
   label: listOption('KEY=VALUE', 'limit the key to clusters that have all of these labels', parseLabel),
   secretsFolder: valueOption(
     'FOLDER',
-    'for an admin: clusters registered with this key can only use files in this subfolder of the secrets folder',
+    'for an admin: the subfolder of the secrets folder whose files its clusters may use; with --label, default: none',
     parseRelativeFolderPath,
   ),
   keyPrefix: listOption(

@@ -70,6 +70,8 @@ export interface Needed {
   /** The start of the earliest recovery window, including those that incidents hold. */
   readonly windowStartMs: number;
   readonly incidents: readonly Incident[];
+  /** Whether the cluster is retired and has expired, and nothing keeps one of its snapshots. */
+  readonly isClusterExpired: boolean;
   /** The result is final once each of these snapshots has been tested for damage. */
   readonly trustedIds: ReadonlySet<string>;
 }
@@ -178,6 +180,7 @@ export function decideNeeded(
     listRestorePoints: () => listRestorePointsWith(history, (id) => snapshots.has(id), [periods]),
     windowStartMs: Math.min(...windows.map((each) => each.startMs)),
     incidents,
+    isClusterExpired: isExpired && snapshots.size === 0,
     trustedIds: new Set([...trustedIds, ...(intactId === undefined ? [] : [intactId])]),
   };
 }

@@ -6,6 +6,7 @@ import {
   hasChangeLog,
   isAboutPin,
   isChangeLogNeededAt,
+  listRetiredConfigNames,
   lockNeededObjects,
   type LockOptions,
   type LockSurvey,
@@ -90,6 +91,9 @@ function createLockDecider(
         ...[...state.deletableIds].filter((id) => !needed.snapshots.has(id)),
         ...(await findLapsedIds(state, policy, needed, signal)),
       ]),
+      expiredConfigNames: needed.isClusterExpired
+        ? await listRetiredConfigNames(cluster, listing.configs)
+        : [],
       changeLog: needed.changeLog,
       openSinceMs: findOpenSince(state.history),
       effective,

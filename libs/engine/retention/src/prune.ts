@@ -5,6 +5,7 @@ import {
   isObjectError,
   type KeyRing,
   KlosetStoreError,
+  listRetiredConfigNames,
   type PruneOptions,
   type PruneReport,
   pruneStore,
@@ -94,6 +95,9 @@ export function prune(
       changeLog: isChangeLogKnown
         ? needed.changeLog
         : { sinceMs: -Infinity, arrivedSinceMs: -Infinity, orphanedBeforeMs: -Infinity },
+      expiredConfigNames: needed.isClusterExpired
+        ? await listRetiredConfigNames(cluster, listing.configs)
+        : [],
       lockDays: effective.policy.lock?.days,
       failures,
       warnings: [

@@ -57,6 +57,45 @@ describe('the backups of a retired cluster', () => {
     expect(await test.listSegmentIds()).toEqual([]);
   });
 
+  describe('and its definitions', () => {
+    async function retireAfterDefinition(): Promise<void> {
+      await writeClusterDefinition(test.host, 'prod', { definition: { password: 'secret' } }, test.clock.now);
+      await retire();
+    }
+
+    async function listConfigsAfter(days: number): Promise<number[]> {
+      await maintainAfter(days);
+      return (await listClusterObjects(test.host)).configs.map(Number);
+    }
+
+    it('expire with the last snapshot, and leave the retirement', async () => {
+      await start();
+      await pinSnapshot(
+        test.host,
+        ids[0]!,
+        { until: new Date(+test.clock.now + 20 * DAY_MS) },
+        test.clock.now,
+      );
+      test.wait(1);
+      await retireAfterDefinition();
+      expect(await listConfigsAfter(9)).toEqual([1, 2]);
+      expect(await listConfigsAfter(2)).toEqual([1, 2]);
+      expect(await listConfigsAfter(10)).toEqual([2]);
+      expect(await listConfigsAfter(10)).toEqual([2]);
+    });
+
+    it('lose their lock extension, and are deleted when their locks end', async () => {
+      await start({ lock: { mode: 'compliance', days: 30 } }, 'owner', 30);
+      await retireAfterDefinition();
+      const configsByPeriod: number[][] = [];
+      for (let period = 0; period < 8; period++) {
+        await test.extendLocks();
+        configsByPeriod.push(await listConfigsAfter(11));
+      }
+      expect([configsByPeriod[0], configsByPeriod.at(-1)]).toEqual([[1, 2], [2]]);
+    });
+  });
+
   it('stay by default, and while the cluster is only silent', async () => {
     await start({ keepRetiredForMs: undefined });
     await retire();

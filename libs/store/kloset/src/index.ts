@@ -152,6 +152,7 @@ export {
   resolveClusterName,
   ensureClusterConfigObject,
   listClusters,
+  listRetiredConfigNames,
   listClusterConfigNumbers,
   MAX_CONFIG_BYTES,
   readRetirementTime,
@@ -162,6 +163,7 @@ export {
   listAccessibleClusterIds,
   readClusterName,
 } from './cluster/cluster-config.ts';
+export { hasAnyClusterObject } from './cluster/has-cluster-objects.ts';
 export { readExpiryStart } from './cluster/expiry-start.ts';
 export {
   type Cluster,

@@ -21,8 +21,8 @@ export interface Principal {
   /** Limits access to the clusters that have all of these labels. If undefined, all clusters are accessible. */
   readonly clusters: Readonly<Record<string, string>> | undefined;
   /**
-   * The subfolder of `secrets.folder` for the files of clusters that the principal registers. If undefined, the whole
-   * folder.
+   * The subfolder of `secrets.folder` for the files of clusters that the principal registers. If undefined, a principal
+   * that is limited by labels may name no file, and any other one may use the whole folder.
    */
   readonly secretsFolder?: string | undefined;
   /** The etcd key prefixes that a reader may see, in the format of `formatKey`. If undefined, all keys. */

@@ -77,7 +77,7 @@ function findRuleViolations(
     attach = [],
     storedSecrets,
   }: StoredDefinition,
-  { secretsFolder }: Author,
+  { secretsFolder, clusters }: Author,
 ): Finding[] {
   const findings: Finding[] = [];
   const allowedEndpointFilter = allowedEndpoints && new EndpointFilter(allowedEndpoints);
@@ -104,12 +104,19 @@ function findRuleViolations(
     ...attach.map((file, index): (typeof fieldPathsAndFiles)[number] => [['attach', index], file]),
   ];
   for (const [fieldPath, file] of fieldPathsAndFiles) {
-    if (file !== undefined && !isCanonicalRelativePath(file)) {
+    if (file === undefined) continue;
+    if (secretsFolder === undefined && clusters !== undefined) {
+      findings.push({
+        path: fieldPath,
+        message:
+          'names a file, but your key is limited by labels and has no secretsFolder. Send the content in credentials or attachments, or ask for a secretsFolder.',
+      });
+    } else if (!isCanonicalRelativePath(file)) {
       findings.push({
         path: fieldPath,
         message: 'is not the name of a file below secrets.folder, relative to it and without "..".',
       });
-    } else if (file !== undefined && secretsFolder !== undefined && !file.startsWith(`${secretsFolder}/`)) {
+    } else if (secretsFolder !== undefined && !file.startsWith(`${secretsFolder}/`)) {
       findings.push({
         path: fieldPath,
         message: `is not in ${secretsFolder}/, the secrets folder of the API key that registers the cluster.`,

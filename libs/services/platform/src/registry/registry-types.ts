@@ -51,6 +51,8 @@ export type Expected = number | 'new' | undefined;
 
 /** On whose behalf a definition is written. */
 export interface Author extends Pick<RegisteredCluster, 'secretsFolder'> {
+  /** The labels to which the author is limited. Without a `secretsFolder`, such an author may name no file. */
+  readonly clusters?: Labels | undefined;
   /**
    * False when an unsigned definition is rewritten without being reviewed, so that it stays unsigned.
    * Default: true.

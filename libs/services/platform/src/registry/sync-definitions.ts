@@ -9,6 +9,7 @@ import {
   readClusterDefinition,
   listAccessibleClusterIds,
   listDeletedClusters,
+  type StoredDefinition,
 } from '@etcd-kloset/kloset';
 import { type OpenedStore } from '../stores/store-pool.ts';
 import { type RegistryProblem } from './registry-types.ts';
@@ -169,7 +170,7 @@ export async function readClusterEntry(
           );
     // A CLI backup stores only the cluster's name, without a definition.
     if (!isRemoved && rawEnvelope === undefined) return { problem };
-    const labels = isRemoved ? { labels: await readLabelsBeforeRemoval(cluster, versionNumber) } : {};
+    const labels = isRemoved ? { labels: await readLabelsBeforeRemoval(cluster, storedDefinition) } : {};
     return {
       entry: { store, name, version: versionNumber, sealed: withoutSecretsPayload(rawEnvelope), ...labels },
       problem,
@@ -183,15 +184,14 @@ export async function readClusterEntry(
 /** Labels decide access and the routing of alerts, so configurations that the cluster's own key could have written are skipped. */
 async function readLabelsBeforeRemoval(
   cluster: Cluster,
-  removalNumber: number,
+  removal: StoredDefinition,
 ): Promise<RegistryEntry['labels']> {
-  let beforeNumber = removalNumber;
-  for (let count = 0; count < MAX_EARLIER_DEFINITIONS; count++) {
-    const earlier = await readClusterDefinition(cluster, beforeNumber);
-    if (earlier === undefined) break;
-    if (verifyAndReadDefinition(cluster.ring, earlier.name, earlier.definition) !== undefined)
-      return readUnverifiedLabels(earlier.definition);
-    beforeNumber = earlier.number;
+  let config: StoredDefinition | undefined = removal;
+  for (let count = 0; config !== undefined && count <= MAX_EARLIER_DEFINITIONS; count++) {
+    const envelope = config.definition ?? config.lastDefinition;
+    if (verifyAndReadDefinition(cluster.ring, config.name, envelope) !== undefined)
+      return readUnverifiedLabels(envelope);
+    config = await readClusterDefinition(cluster, config.number);
   }
   return undefined;
 }

@@ -16,6 +16,7 @@ import {
   verifyAndReadDefinition,
   buildSignedEnvelope,
   readSignedVersion,
+  withoutSecretsPayload,
 } from './definition-envelope.ts';
 import { type PreparedDefinition } from './separate-and-encrypt-credentials.ts';
 import { type RegistryEntry } from './registry-cache.ts';
@@ -79,6 +80,8 @@ export async function writeDefinitionChange(
         change === 'removed' ? 'removed' : signForVersion,
         now,
         storedDefinition?.number ?? 0,
+        // Its labels still say whose name this is after the definitions have expired.
+        change === 'removed' ? withoutSecretsPayload(storedDefinition?.definition) : undefined,
       );
       const labels =
         change === 'removed' ? { labels: readUnverifiedLabels(storedDefinition?.definition) } : {};

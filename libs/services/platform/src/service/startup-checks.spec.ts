@@ -71,36 +71,6 @@ it('clusters whose names look the same are reported', () => {
   expect(reported('Größe', 'Große')).toEqual([]);
 });
 
-describe('the startup log of the API', () => {
-  const key = (name: string, more: object) => ({
-    name,
-    role: 'admin' as const,
-    hash: `sha256:${name.repeat(64).slice(0, 64)}`,
-    ...more,
-  });
-  const clusters = { team: 'payments' };
-  const keys = [
-    key('a', {}),
-    key('b', { clusters }),
-    key('c', { clusters, secretsFolder: 'payments' }),
-    key('d', { clusters, role: 'operator' }),
-  ];
-
-  it.each(['api', 'embedded'] as const)('of %s names team keys that can reach every secret', (service) => {
-    const [warning, ...others] = collectWarnings(service, { api: { keys } }).filter((line) => line.names);
-    expect(warning).toMatchObject({
-      names: ['b'],
-      advice: expect.stringContaining('secretsFolder') as string,
-    });
-    expect(others).toEqual([]);
-  });
-
-  it('names no key if each has a folder, or in a service without API keys', () => {
-    expect(collectWarnings('api', { api: { keys: [keys[2]!] } }).filter((line) => line.names)).toEqual([]);
-    expect(collectWarnings('chunk-worker', { api: { keys } }).filter((line) => line.names)).toEqual([]);
-  });
-});
-
 describe('the startup log of services that send passwords', () => {
   const definitions = { publicKeyFile: '/keys/signing.key.pub' };
   const warned = (service: ServiceName, input: ConfigurationInput): boolean =>

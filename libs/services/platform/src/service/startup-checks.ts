@@ -3,8 +3,7 @@ import { invalidConfigurationError } from '../errors.ts';
 import { findLookAlikeNames } from '../config/cluster-definition.ts';
 import { listScheduleWarnings } from '../config/schedule-warning.ts';
 import { type Boot, type ServiceName } from './boot.ts';
-import { usesDefinitions, runsApi } from './read-definition-keys.ts';
-import { listRoles } from '../config/principal.ts';
+import { usesDefinitions } from './read-definition-keys.ts';
 
 const EMPTY_FILE_MESSAGE =
   'The file is empty, which suggests a failed copy. To use only the defaults, put a comment into it.';
@@ -60,25 +59,7 @@ export function logStartup({ service, config, log }: Pick<Boot, 'service' | 'con
     log.warn('No store is configured: nothing can be backed up.', { advice });
   if (service === 'api' && config.api.keys.length === 0)
     log.warn('No API key is configured: every request is refused.', { advice });
-  if (runsApi(service)) warnAboutUnrestrictedAdminKeys(config, log);
   if (usesDefinitions(service)) warnAboutUnsignedDefinitions(config, log);
-}
-
-/**
- * Registering a cluster can send any file in the secrets folder as a password, so a team's admin key needs
- * its own subfolder.
- */
-function warnAboutUnrestrictedAdminKeys({ api }: Configuration, log: Boot['log']): void {
-  const unrestrictedKeys = api.keys.filter(
-    ({ role, clusters, secretsFolder }) =>
-      listRoles({ role }).includes('admin') && clusters !== undefined && secretsFolder === undefined,
-  );
-  if (unrestrictedKeys.length === 0) return;
-  log.warn('Some admin API keys are limited by labels, but can still use the secret files of all clusters.', {
-    names: unrestrictedKeys.map(({ name }) => name),
-    advice:
-      'Set secretsFolder for each of these keys in api.keys, to give it its own subfolder of secrets.folder.',
-  });
 }
 
 function warnAboutUnsignedDefinitions({ definitions }: Configuration, log: Boot['log']): void {

@@ -35,6 +35,8 @@ interface ConfigObject {
   /** The definition was deleted. The cluster's snapshots are kept. */
   readonly removed?: true | undefined;
   readonly retirement?: RetirementMac | undefined;
+  /** The part of a deleted definition that outlasts the cluster's backups. The services define this JSON too. */
+  readonly lastDefinition?: unknown;
 }
 
 export const MAX_CONFIG_BYTES = 1024 * 1024;
@@ -98,8 +100,9 @@ export async function ensureClusterConfigObject(
 
 function definitionToCarryOver(
   previousDefinition: StoredDefinition | undefined,
-): Pick<ConfigObject, 'definition' | 'removed'> {
-  if (previousDefinition?.removed === true) return { removed: true };
+): Pick<ConfigObject, 'definition' | 'removed' | 'lastDefinition'> {
+  if (previousDefinition?.removed === true)
+    return { removed: true, lastDefinition: previousDefinition.lastDefinition };
   return previousDefinition?.definition === undefined ? {} : { definition: previousDefinition.definition };
 }
 
@@ -210,6 +213,8 @@ export interface StoredDefinition {
   /** Whether the definition was deleted. */
   readonly removed: boolean;
   readonly retirement?: RetirementMac | undefined;
+  /** What the removal has kept of the deleted definition. */
+  readonly lastDefinition?: unknown;
   /** Numbers of newer configurations that are damaged, or that need a newer program or key. */
   readonly unreadable: readonly number[];
 }
@@ -225,6 +230,7 @@ const schema = z.object({
   definition: z.unknown().optional(),
   removed: z.literal(true).optional(),
   retirement: z.object({ epoch: z.number().int().positive(), mac: z.string() }).optional(),
+  lastDefinition: z.unknown().optional(),
 });
 
 /**
@@ -265,6 +271,7 @@ export async function readClusterDefinition(
  * `'removed'`
  * @param expectedConfigNumber the number that `readClusterDefinition` returned to the caller, or 0 if it found none. Any change
  * since then is a conflict. If omitted, the current definition is replaced unconditionally
+ * @param lastDefinition what a removal keeps of the deleted definition. It never expires, so it must hold no secret
  * @returns the number of the new configuration
  * @throws KlosetStoreError `store.conflict`, `store.bad-definition`; StorageError
  */
@@ -274,6 +281,7 @@ export async function writeClusterDefinition(
   change: { readonly definition: unknown } | ((number: number) => unknown) | 'removed',
   now: Date,
   expectedConfigNumber?: number,
+  lastDefinition?: unknown,
 ): Promise<number> {
   if (cluster.ring.getClusterId(name) !== cluster.id) {
     throw badDefinitionError(name, `its folder is ${cluster.ring.getClusterId(name)}, not ${cluster.id}`);
@@ -285,6 +293,7 @@ export async function writeClusterDefinition(
           retirement: cluster.ring.clusterOnly
             ? undefined
             : authenticateRetirement(cluster, now.toISOString()),
+          lastDefinition,
         }
       : {
           definition: toValidatedDefinitionJson(
@@ -324,7 +333,7 @@ async function tryReadClusterConfigObject(cluster: Cluster, id: string): Promise
 
 function toStoredDefinition(
   number: number,
-  { name, created, definition, removed, retirement }: ConfigObject,
+  { name, created, definition, removed, retirement, lastDefinition }: ConfigObject,
   unreadable: readonly number[],
 ): StoredDefinition {
   const isRemoved = removed === true;
@@ -335,6 +344,7 @@ function toStoredDefinition(
     definition: isRemoved ? undefined : definition,
     removed: isRemoved,
     retirement,
+    ...(lastDefinition !== undefined && { lastDefinition }),
     unreadable,
   };
 }
@@ -487,6 +497,24 @@ export async function readRetirementTime(
   if (definition?.removed !== true || definition.created < newestSnapshotTime) return undefined;
   const canVerify = hasHadPolicy && cluster.ring.clusterOnly === undefined;
   return !canVerify || hasValidRetirementMac(cluster, definition) ? definition.created : undefined;
+}
+
+/**
+ * Returns the names of the configurations that precede a cluster's retirement. They hold its credentials and host files,
+ * and expire with its backups.
+ *
+ * @param configIds the numbers of the listed configurations
+ * @throws StorageError
+ */
+export async function listRetiredConfigNames(
+  cluster: Cluster,
+  configIds: readonly string[],
+): Promise<string[]> {
+  const definition = configIds.length > 1 ? await readClusterDefinition(cluster) : undefined;
+  if (definition?.removed !== true) return [];
+  return configIds
+    .filter((id) => Number(id) < definition.number)
+    .map((id) => clusterConfigObjectName(cluster.id, Number(id)));
 }
 
 function hasValidRetirementMac(cluster: Cluster, { created, retirement }: StoredDefinition): boolean {

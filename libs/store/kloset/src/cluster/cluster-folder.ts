@@ -96,7 +96,7 @@ export interface ClusterListing {
   readonly deletionLists: ReadonlyMap<string, Date>;
   readonly notes: readonly string[];
   readonly configs: readonly string[];
-  /** When the oldest configuration was written, by the store's clock. The first backup writes one, and retention keeps it. */
+  /** When the oldest configuration was written, by the store's clock. The first backup writes one, which stays until a retired cluster expires. */
   readonly createdAt?: Date | undefined;
   /** Ids of the copies of `kloset.json` and the key files, and when each was written, by the store's clock. */
   readonly roots: ReadonlyMap<string, Date>;

@@ -131,7 +131,13 @@ export async function* listNeededInCluster(
 
 /** Selects the configurations, the decisions that still apply, and the newest copy of the root files. */
 function selectNeededMetadata(
-  { id: clusterId, objects, journal, decision: { releasedIds }, discardedNames }: ClusterLockPlan,
+  {
+    id: clusterId,
+    objects,
+    journal,
+    decision: { releasedIds, expiredConfigNames = [] },
+    discardedNames,
+  }: ClusterLockPlan,
   now: Date,
 ): VersionedObject[] {
   const entries = new Set(findEntriesToLock(journal, now));
@@ -139,7 +145,7 @@ function selectNeededMetadata(
   const newestByKind = new Map<string, VersionedObject>();
   for (const object of objects.values()) {
     const { kind, id } = parseObjectName(object.name);
-    if (discardedNames.has(object.name)) continue;
+    if (discardedNames.has(object.name) || expiredConfigNames.includes(object.name)) continue;
     if (kind === 'config' || kind === 'epoch' || kind === 'fence') needed.push(object);
     else if (kind === 'pinned' || kind === 'incomplete') {
       if (objects.has(snapshotRecordName(clusterId, id)) && !releasedIds.has(id)) needed.push(object);

@@ -29,6 +29,8 @@ export interface ClusterLockPlan extends Pick<Cluster, 'store' | 'id'> {
 interface LockDecision {
   /** The snapshots whose locks may expire. */
   readonly releasedIds: ReadonlySet<string>;
+  /** The configurations that expire with the backups of a retired cluster. */
+  readonly expiredConfigNames?: readonly string[];
   readonly changeLog: Pick<NeededChangeLog, 'sinceMs' | 'gaps'>;
   /** Future restore points build on the segments from this time on. */
   readonly openSinceMs: number;

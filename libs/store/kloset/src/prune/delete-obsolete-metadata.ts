@@ -8,17 +8,19 @@ import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
 import { getDeletionTimings } from '../store/store.ts';
 import { findRestoredOriginals } from '../damage/replaced-object-markers.ts';
 import { type PruneListing } from './list-for-prune.ts';
+import { type PruneDecision } from './prune-decision.ts';
 import { DELETE_CONCURRENCY, type PruneRun } from './prune-run.ts';
 import { pruneJournal } from './prune-journal.ts';
 import { deleteDiscardedObjects } from './delete-leftovers.ts';
 
 /**
- * Deletes the markers and notes of objects that are gone, old root file copies, and obsolete deletion
- * lists.
+ * Deletes the markers and notes of objects that are gone, old root file copies, obsolete deletion lists,
+ * and the definitions of an expired cluster.
  */
 export async function deleteObsoleteMetadata(
   run: PruneRun,
   listing: PruneListing,
+  { expiredConfigNames = [] }: PruneDecision,
   pruneStartedAt: Date,
 ): Promise<void> {
   const existingSnapshotIds = new Set(listing.snapshots.filter((id) => !run.deletedSnapshotIds.includes(id)));
@@ -49,6 +51,7 @@ export async function deleteObsoleteMetadata(
     ...obsoleteReplacementMarkers,
     ...obsoleteRootCopyNames,
     ...deletableListNames,
+    ...expiredConfigNames,
     ...listing.probes,
   ];
   await forEachConcurrently(

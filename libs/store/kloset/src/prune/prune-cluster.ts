@@ -90,7 +90,7 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
     await run.runStepCatchingStoreFull(() => deleteDueAndScheduleUnneeded(run, listing, startedAt));
   if (run.isStoreFull || (await shouldSkipGraceToFreeSpace(run, listing, startedAt)))
     await pruneObjectsOfFullStore(run, listing, startedAt);
-  await run.runStepCatchingStoreFull(() => deleteObsoleteMetadata(run, listing, startedAt));
+  await run.runStepCatchingStoreFull(() => deleteObsoleteMetadata(run, listing, decision, startedAt));
   await run.cluster.store.writeDeferredMarkers?.(run.cluster.id);
   // The deletions may have made space for these entries.
   if (run.unrecordedExpiry !== undefined) await recordExpiryUnlessFull(run, run.unrecordedExpiry);

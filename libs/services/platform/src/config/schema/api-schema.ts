@@ -37,7 +37,7 @@ const permissionFields = {
     .optional()
     .meta({
       description:
-        'A subfolder of `secrets.folder`. Clusters that this admin registers can name only files in it.',
+        'The subfolder of `secrets.folder` whose files this admin may name. Default: none with `clusters`, or else the whole folder.',
       examples: ['payments'],
     }),
   keyPrefixes: z
