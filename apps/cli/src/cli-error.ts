@@ -86,3 +86,13 @@ type CliErrorCode =
 
 /** An error raised by the command line itself, not by a library. */
 export class CliError extends KlosetError<CliErrorCode> {}
+
+/** A refusal that one option lifts. The failure ends with the user's own command line, completed with that option. */
+export class RefusalWithOffer extends CliError {
+  readonly offer: { readonly option: string; readonly value: string };
+
+  constructor(offer: RefusalWithOffer['offer'], ...details: ConstructorParameters<typeof CliError>) {
+    super(...details);
+    this.offer = offer;
+  }
+}

@@ -4,12 +4,14 @@ import {
   formatShellCommand,
   type NamedPoint,
 } from '@etcd-kloset/errors';
+import { RefusalWithOffer } from './cli-error.ts';
 import { type CommandDefinition } from './commands/command.ts';
+import { toFlagName } from './options/option.ts';
 import { copyCommandLineOptionsExcept } from './options/typed-options.ts';
 import { PROGRAM } from './version.ts';
 
 /**
- * Repeats a refused command line with each restore point that the refusal offers.
+ * Repeats a refused command line with the option, or with each restore point, that the refusal offers.
  *
  * @returns undefined if the error offers none, or the command takes no restore point
  */
@@ -19,27 +21,42 @@ export function formatOfferedCommand(
   positional: readonly string[],
   words: readonly string[],
 ): string | undefined {
+  if (error instanceof RefusalWithOffer) {
+    const { option, value } = error.offer;
+    return formatCommand(definition, words, positional, [toFlagName(option), value], [option]);
+  }
   const commands = [findOfferedPoint(error), findLaterOfferedPoint(error)].flatMap(
     (point) => (point && formatCommandForPoint(point, definition, positional, words)) ?? [],
   );
   return commands.length === 0 ? undefined : commands.join('\n');
 }
 
+function formatCommand(
+  { name, options }: CommandDefinition,
+  words: readonly string[],
+  args: readonly string[],
+  flags: readonly string[],
+  replaced: readonly string[],
+): string {
+  const allFlags = [...flags, ...copyCommandLineOptionsExcept(options, words, replaced)];
+  const hasDash = args.some((each) => each.startsWith('-'));
+  const rest = hasDash ? [...allFlags, '--', ...args] : [...args, ...allFlags];
+  return `  ${formatShellCommand([PROGRAM, ...name.split(' '), ...rest])}`;
+}
+
 function formatCommandForPoint(
   { snapshot, revision, time }: NamedPoint,
-  { name, options, arguments: [firstArgument] }: CommandDefinition,
+  definition: CommandDefinition,
   positional: readonly string[],
   words: readonly string[],
 ): string | undefined {
+  const { name, options } = definition;
+  const [firstArgument] = definition.arguments;
   const format = (
     args: readonly string[],
     flags: readonly string[],
     replaced = ['revision', 'time'],
-  ): string => {
-    const allFlags = [...flags, ...copyCommandLineOptionsExcept(options, words, replaced)];
-    const hasDash = args.some((each) => each.startsWith('-'));
-    return `  ${formatShellCommand([PROGRAM, name, ...(hasDash ? [...allFlags, '--', ...args] : [...args, ...allFlags])])}`;
-  };
+  ): string => formatCommand(definition, words, args, flags, replaced);
   if (name === 'diff') {
     // The newest write is the likelier one to be refused, and `--time` and `--revision` apply only to the first side.
     const side =

@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describeWith, requireEtcd } from '@etcd-kloset/testing';
+import { findCommands } from './testing/printed-commands.ts';
 import { buildProgram, type Program } from './testing/program.ts';
 import { copySnapshotFixtures } from './testing/snapshot-files.ts';
 
@@ -57,6 +58,10 @@ await describeWith(requireEtcd(), 'a store that was replaced by a forged one', (
       ['import', at('tiny.db'), '--cluster', 'prod', ...owner()],
       ['keys', 'writer', ...owner(), '--output', at('writer.key')],
       ['check', '--read-data', ...owner()],
+      ['snapshots', ...owner()],
+      ['status', ...owner()],
+      ['check', '--store', at('store')],
+      ['keys', 'list', '--store', at('store')],
     ]) {
       const { code, stderr } = await program.run(words);
       expect(code).toBe(1);
@@ -74,18 +79,11 @@ await describeWith(requireEtcd(), 'a store that was replaced by a forged one', (
       const words = ['copy', '--from', at(from), '--to', at(to), ...keys];
       const { code, stderr } = await program.run(words);
       expect(code).toBe(1);
-      expect(stderr).toContain(` add ${option} ${wrong}`);
+      expect(stderr).toContain(` ${option} ${wrong}`);
       expect(
         (await program.run([...words, option, wrong, '--dry-run'], elsewhere(`copy ${from}`))).code,
       ).toBe(0);
     }
-  });
-
-  it('can be listed, with a prominent warning', async () => {
-    const { code, stderr } = await program.run(['snapshots', ...owner()]);
-    expect(code).toBe(0);
-    expect(stderr).toMatch(/^\*{78}\n\*\*\* the store in \S+ has changed/);
-    expect(stderr).toContain(`add --store-id ${wrong}\n`);
   });
 
   it('is refused with the original --store-id, whatever this machine has seen', async () => {
@@ -97,10 +95,45 @@ await describeWith(requireEtcd(), 'a store that was replaced by a forged one', (
     }
   });
 
-  it('is detected through the store id in the identity file', async () => {
-    const { code, stderr } = await program.run(restore('told.db'), elsewhere('new'));
-    expect(code).toBe(0);
+  it.each([
+    ['restore', () => restore('told.db')],
+    ['keys writer', () => ['keys', 'writer', ...owner(), '--output', at('told.key')]],
+    ['status', () => ['status', ...owner(), '--max-age', '36500d']],
+  ])('is refused by %s on a new machine, until the printed command names it', async (name, getWords) => {
+    const machine = elsewhere(name);
+    // A command without a key cannot verify the store, so it must not make the machine trust it.
+    await program.runAndParseJson(['check', '--store', at('store')], machine);
+    const { code, stderr } = await program.run(getWords(), machine);
+    expect(code).toBe(1);
     expect(stderr).toContain(`the identity file was created for the store ${right}`);
+    expect((await program.run(['snapshots', ...owner()], machine)).code).toBe(1);
+    expect((await program.run(findCommands(stderr).at(-1)!.words, machine)).stderr).not.toContain(right);
+    await program.runAndParseJson(['snapshots', ...owner()], machine);
+  });
+
+  it('gains no trust through a copy, while a copy of the original needs no option on a new machine', async () => {
+    for (const [source, code] of [
+      ['store', 1],
+      ['kept', 0],
+    ] as const) {
+      const [machine, copy] = [elsewhere(`copier of ${source}`), at(`copy of ${source}`)];
+      await program.runAndParseJson(['init', copy, '--copy-keys-from', at(source)], machine);
+      await program.runAndParseJson(['copy', '--from', at(source), '--to', copy], machine);
+      const words = [
+        'restore',
+        'latest',
+        '--store',
+        copy,
+        '--key-file',
+        at('me.key'),
+        '--output',
+        `${copy}.db`,
+      ];
+      expect(await program.run(words, machine)).toMatchObject({ code });
+    }
+  });
+
+  it('cannot be detected on a new machine with an identity file that names no store', async () => {
     const silent = at('silent.key');
     writeFileSync(silent, readFileSync(at('me.key'), 'utf8').replace(/^#.*\n/, ''), { mode: 0o600 });
     const words = ['snapshots', '--store', at('store'), '--key-file', silent];
@@ -121,6 +154,6 @@ await describeWith(requireEtcd(), 'a store that was replaced by a forged one', (
       renameSync(at('store'), at('kept'));
       renameSync(at('false'), at('store'));
     }
-    expect((await program.run(restore('again.db'), machine)).stderr).not.toMatch(/has changed|another store/);
+    expect((await program.run(restore('again.db'), machine)).stderr).not.toContain('has changed');
   });
 });

@@ -28,7 +28,11 @@ import { type Action, type ExitCode } from '../commands/command.ts';
 import { type keysAddOptions, type keysListOptions, type keysRemoveOptions } from '../commands/keys.ts';
 import { formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
-import { buildStoreOpeningOptions, requireStoreId, formatStoreIdAdvice } from '../store/store-identity.ts';
+import {
+  buildStoreOpeningOptions,
+  verifyStoreIdentity,
+  formatStoreIdAdvice,
+} from '../store/store-identity.ts';
 import { openMasterKeysAsOwner, readOwnerSecrets } from '../store/open-keys-from-options.ts';
 import {
   buildNotPostQuantumWarning,
@@ -62,7 +66,9 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
     options.store,
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
-      const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
+      const expected = { storeId: options.storeId, environment, report };
+      const store = await openStore(storage, buildStoreOpeningOptions(storage, expected));
+      await verifyStoreIdentity(store, expected);
       const keyFiles = (await readKeyFiles(storage, signal)).map(inspectKeyFile);
       const epochs = keyFiles.flatMap(({ epoch }) => (epoch === undefined ? [] : [epoch]));
       return { files: keyFiles, begun: await readEpochStartTimes(store, epochs) };
@@ -259,7 +265,7 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async ({
         storage,
         buildStoreOpeningOptions(storage, { storeId, environment, report }),
       );
-      requireStoreId(store, storeId);
+      await verifyStoreIdentity(store, { storeId, environment });
       const keyFileContents = await readKeyFiles(storage, signal);
       const inspectedKeyFiles = keyFileContents.map(inspectKeyFile);
       const keyFileToRemove = findKeyFile(inspectedKeyFiles, keyFileNameOrLabel);

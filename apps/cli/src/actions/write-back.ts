@@ -106,7 +106,10 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
     const liveView = await viewCluster(connectionSettings, { signal });
     try {
       const { summary } = snapshot;
-      await requireSameCluster({ snapshotView, liveView, summary, endpoints: options.endpoints }, invocation);
+      await requireSameCluster(
+        { snapshot, snapshotView, liveView, connection: connectionSettings },
+        invocation,
+      );
       const keySelectors = await resolveKeyArguments(
         keyArguments,
         options.prefix === true,

@@ -1,10 +1,17 @@
-import { clusterOption, outputOptions, ownerKeyOptions, storeOption } from '../options/shared-options.ts';
+import {
+  clusterOption,
+  outputOptions,
+  ownerKeyOptions,
+  storeIdOption,
+  storeOption,
+} from '../options/shared-options.ts';
 import { flagOption, listOption, asRequired, valueOption } from '../options/option.ts';
 import { parseClusterName, duration } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const keysListOptions = {
   ...storeOption,
+  ...storeIdOption,
   credential: listOption(
     'FILE',
     'also show the age of this writer or maintenance key, and whether a rotation has replaced it',

@@ -25,7 +25,7 @@ export const writeBackOptions = {
   yes: confirmationFlag('do not ask for confirmation'),
   targetCluster: valueOption(
     'NAME',
-    "name of the target cluster in the store, if it is not the snapshot's cluster",
+    'name of the target cluster in the store, if it is another or a rebuilt one',
     parseClusterName,
     { commandLineOnly: true },
   ),

@@ -112,7 +112,7 @@ export async function openSourceAndDestinationKeys(
       passphraseFile: options.toPassphraseFile,
       storeId: options.toStoreId,
     },
-    storeIdOption: '--to-store-id',
+    storeIdOption: 'toStoreId',
     sourceOf: (option: keyof GivenKeys) =>
       option === 'keeperKeyFile' ? 'default' : sourceOf(DESTINATION_OPTION_NAMES[option]),
   };

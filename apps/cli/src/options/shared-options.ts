@@ -118,10 +118,12 @@ const storeId = valueOption(
   parseStoreId,
 );
 
+export const storeIdOption = withHelpGroup('Store', { storeId });
+
 /** For commands that need the owner key. */
 export const ownerKeyOptions = {
   ...withHelpGroup('Key', { keyFile, keyCommand, identityFile, passphraseFile }),
-  ...withHelpGroup('Store', { storeId }),
+  ...storeIdOption,
 } as const;
 
 /** For commands that accept several types of key. */

@@ -39,11 +39,6 @@ describe('a report', () => {
     expect(both.stdout).toBe('{"done":true}\n');
   });
 
-  it('frames a loud warning with asterisks, even with --quiet', async () => {
-    const { stderr } = await written({ quiet: true }, (report) => report.warnLoudly(['corrupt', 'look']));
-    expect(stderr).toMatch(/^\*{78}\n\*\*\* corrupt\n\*\*\* look\n\*{78}\n$/);
-  });
-
   it('indents continuation lines, so that a name with newlines cannot fake a message', async () => {
     const { stderr } = await written({}, (report) => {
       report.warn('member a\nproven is left out');

@@ -17,8 +17,6 @@ export interface Report {
   readonly warn: (sentence: string) => void;
   /** Prints text that the user must read before confirming something, even with `--quiet`. */
   readonly explain: (text: string) => void;
-  /** Prints a warning in a frame of asterisks, even with `--quiet`. */
-  readonly warnLoudly: (sentences: readonly string[]) => void;
   readonly progress: (progress: Progress) => void;
   /**
    * Prints the command's result: the document with `--json`, otherwise the text. Each command prints one
@@ -99,12 +97,6 @@ export async function createReporter({
     },
     warn: (sentence) => clearProgressAndPrint(`warning: ${indentContinuationLines(sentence)}`),
     explain: clearProgressAndPrint,
-    warnLoudly: (sentences) => {
-      const asteriskLine = '*'.repeat(78);
-      clearProgressAndPrint(
-        [asteriskLine, ...sentences.map((sentence) => `*** ${sentence}`), asteriskLine].join('\n'),
-      );
-    },
     progress: (progress) => progressDisplay?.show(progress),
     answer: (document, text, brief = text) => printResult(document, json ? '' : quiet ? brief() : text()),
     done: (document, text) => printResult(document, json || quiet ? '' : text()),

@@ -24,7 +24,7 @@ import {
   buildNotPostQuantumWarning,
 } from './new-owners.ts';
 import { type LocksDocument, testObjectLocks } from './object-locks.ts';
-import { addToKnownStores } from './store-identity.ts';
+import { addToKnownStores, openKnownStores } from './store-identity.ts';
 import { warnIfNoConditionalWrites } from './with-storage.ts';
 
 /**
@@ -76,7 +76,9 @@ export async function createStoreWithKeysOf(
   (await requireNoFatalLifecycleRules(storage, signal)).forEach(report.warn);
   const objectLockStatus = await testObjectLocks(storage, { report, signal, isNew: true });
   const createdStore = await createStoreWithCopiedKeys(storage, source, report.warn);
-  await addToKnownStores(createdStore.store, environment);
+  // No key has verified the source, so its copy gets no more trust than this machine has in the source.
+  if ((await openKnownStores(environment).listIdsSeenAt(source.storage.url)).includes(source.id))
+    await addToKnownStores(createdStore.store, environment);
   warnIfNoConditionalWrites(storage, report);
   return { createdStore, objectLockStatus };
 }

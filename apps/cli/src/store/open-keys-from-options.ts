@@ -86,7 +86,7 @@ export interface KeyContext<Given extends GivenOwnerKeys = GivenKeys> {
   readonly report: Report;
   readonly signal: AbortSignal;
   /** See {@link verifyStoreIdentity}. */
-  readonly storeIdOption?: string | undefined;
+  readonly storeIdOption?: 'toStoreId' | undefined;
   /**
    * The owner's secrets, if they were read already. A key file may be a pipe, which can be read only once.
    */
@@ -145,6 +145,7 @@ export async function openGivenKeyIfAny(
       return { ...(await withCopyTimes(store, ring)), allowsRetiredKeys };
     }
     case undefined:
+      await verifyStoreIdentity(store, { ...keyContext, storeId: keyContext.given.storeId });
       return undefined;
   }
 }
@@ -152,7 +153,7 @@ export async function openGivenKeyIfAny(
 /**
  * Decrypts the store's master keys with the owner key.
  *
- * @param isReadOnlyCommand see {@link verifyStoreIdentity}
+ * @param isReadOnlyCommand such a command does not write the store's lost root files again
  * @throws KlosetStoreError `key.*`; CliError `store.changed`
  */
 export async function openMasterKeysAsOwner(
@@ -167,16 +168,12 @@ export async function openMasterKeysAsOwner(
     keyContext.signal,
     keyContext.keyFiles,
   );
-  const { environment, report, storeIdOption } = keyContext;
   await verifyStoreIdentity(store, {
+    ...keyContext,
     storeId: keyContext.given.storeId,
-    storeIdOption,
-    named: secrets.stores ?? [],
-    isReadOnlyCommand,
-    environment,
-    report,
+    named: secrets.stores,
   });
-  // A read-only command continues even if the store's id is unexpected, so it must not write to the store.
+  await addToKnownStores(store, keyContext.environment);
   if (!isReadOnlyCommand) await store.restoreRootFiles?.();
   return masterKeyBundle;
 }

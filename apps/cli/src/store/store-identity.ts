@@ -2,23 +2,18 @@ import { appendFile, open, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type OpenStoreOptions, type Store } from '@etcd-kloset/kloset';
 import { chownFile, createFolderInheritingOwner, type Owner, type Storage } from '@etcd-kloset/storage';
-import { CliError } from '../cli-error.ts';
+import { CliError, RefusalWithOffer } from '../cli-error.ts';
 import { type Report } from '../output/report.ts';
 import { resolveXdgFolder } from './cache-folder.ts';
-
-const MAY_BE_FORGED = 'Unless this is another store of yours, its contents may be forged.';
 
 interface Expected {
   /** The value of `--store-id`. */
   readonly storeId: string | undefined;
-  /** The name of the option that gives this store's expected id. Default: `--store-id` */
-  readonly storeIdOption?: string | undefined;
+  /** The option that gives this store's expected id. Default: `storeId` */
+  readonly storeIdOption?: 'toStoreId' | undefined;
   /** The store ids written in the owner's identity files. */
-  readonly named: readonly string[];
-  /** The command only lists or shows: it restores nothing from the store and writes no secrets to it. */
-  readonly isReadOnlyCommand: boolean;
-  readonly environment: Readonly<Record<string, string | undefined>>;
-  readonly report: Pick<Report, 'warnLoudly'>;
+  readonly named?: readonly string[] | undefined;
+  readonly environment: Environment;
 }
 
 /**
@@ -56,59 +51,42 @@ export function requireStoreId({ id, storage }: Store, expectedId: string | unde
 }
 
 /**
- * Detects that a store has been replaced by a forged one.
+ * Refuses a store that is not the expected one.
  *
  * Anyone who knows an owner's public key can create a store that the owner's key opens, so a party that
  * controls the storage could swap the whole store. The store's id is therefore compared with the first of
  * these that exists: `--store-id`, the ids that this machine has seen at the URL, and the id in the identity
- * file.
+ * file. An id that `--store-id` has named is remembered.
  *
  * @throws CliError `store.changed`
  */
-export async function verifyStoreIdentity(store: Store, expected: Expected): Promise<void> {
+export async function verifyStoreIdentity(
+  store: Store,
+  { storeId, storeIdOption, named = [], environment }: Expected,
+): Promise<void> {
   const { id, storage } = store;
-  const {
-    storeId,
-    storeIdOption = '--store-id',
-    named: identityFileStoreIds,
-    isReadOnlyCommand,
-    environment,
-    report,
-  } = expected;
   requireStoreId(store, storeId);
-  const trustAdvice = `If you trust this store, run the command again and add ${storeIdOption} ${id}`;
-  const knownStores = openKnownStores(environment);
-  const knownIds = await knownStores.listIdsSeenAt(storage.url);
-  if (storeId === undefined && knownIds.length > 0 && !knownIds.includes(id)) {
-    const storeChangedMessage = `the store in ${storage.url} has changed: its id is ${id}, and was ${knownIds.at(-1)!}`;
-    if (!isReadOnlyCommand) {
-      throw new CliError('store.changed', storeChangedMessage, {
-        advice: `Unless this is another store of yours, such as on another disk, it has been replaced and its contents may be forged. ${trustAdvice}`,
-        context: { store: storage.url },
-      });
-    }
-    report.warnLoudly([storeChangedMessage, MAY_BE_FORGED, trustAdvice]);
-    return;
-  }
-  if (
-    storeId === undefined &&
-    knownIds.length === 0 &&
-    identityFileStoreIds.length > 0 &&
-    !identityFileStoreIds.includes(id)
-  ) {
-    report.warnLoudly([
-      `the identity file was created for the store ${identityFileStoreIds.join(', ')}, but the store in ${storage.url} is ${id}`,
-      MAY_BE_FORGED,
-      trustAdvice,
-    ]);
-    return;
-  }
-  await knownStores.add(storage.url, id);
+  if (storeId !== undefined) return addToKnownStores(store, environment);
+  const knownIds = await openKnownStores(environment).listIdsSeenAt(storage.url);
+  const expectedIds = knownIds.length > 0 ? knownIds : named;
+  if (expectedIds.length === 0 || expectedIds.includes(id)) return;
+  throw new RefusalWithOffer(
+    { option: storeIdOption ?? 'storeId', value: id },
+    'store.changed',
+    knownIds.length > 0
+      ? `the store in ${storage.url} has changed: its id is ${id}, and was ${knownIds.at(-1)!}`
+      : `the identity file was created for the store ${named.join(', ')}, but the store in ${storage.url} is ${id}`,
+    {
+      advice:
+        'The store may have been replaced with a forged one. Compare its id with your recovery sheet, or with the output of `init`. If it is a store of yours, name it once:',
+      context: { store: storage.url },
+    },
+  );
 }
 
 /**
- * Records the id of a store that is known to be authentic: it was just created, or a writer or maintenance
- * key matched it.
+ * Records the id of a store that is known to be authentic: it was just created, the user has named it, or
+ * a key matched it.
  */
 export async function addToKnownStores(
   { id, storage }: Store,

@@ -166,7 +166,7 @@ export interface CommandOptions {
     & Values<'output'>;
   'keys list':
     & Flags<'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout'>
+    & Values<'store' | 'retryTimeout' | 'storeId'>
     & Lists<'credential'>;
   'keys add':
     & Flags<'classic' | 'json' | 'quiet'>

@@ -169,19 +169,19 @@ export class StoreKeys {
         store,
         await openCredentialFile(store, this.#listKeyFilesForRole(role)[0]!, role, this.#onWarning),
       );
-    await this.#requireExpectedStore(store);
     const secrets = await readOwnerSecrets(
       { identityFiles: toFileList(identityFile), passphraseFiles: toFileList(passphraseFile) },
       this.#onWarning,
     );
+    await this.#requireExpectedStore(store, secrets.stores);
     return withCopyTimes(store, createOwnerRing(await decryptMasterKeysAsOwner(store, secrets)));
   }
 
   /**
    * An owner key opens any store that was created for its public key, including an attacker's. So the store's
-   * id must match another key or the configuration.
+   * id must match another key, the configuration, or else the ids in the identity file.
    */
-  async #requireExpectedStore(store: Store): Promise<void> {
+  async #requireExpectedStore(store: Store, namedIds: readonly string[] | undefined): Promise<void> {
     const { name, id, writerKeyFile, maintenanceKeyFile } = this.#config;
     const nonOwnerRing = await this.readWriterOrMaintenanceRing().catch(() => undefined);
     if (nonOwnerRing !== undefined)
@@ -190,7 +190,16 @@ export class StoreKeys {
         nonOwnerRing,
         (nonOwnerRing.role === 'keeper' ? maintenanceKeyFile : writerKeyFile)!,
       );
-    else if (id === undefined) {
+    else if (id === undefined && namedIds?.includes(store.id) === false)
+      throw new PlatformError(
+        'store.changed',
+        `The identity file was created for the store ${namedIds.join(', ')}, but the store ${name} is ${store.id}.`,
+        {
+          advice: `The store may have been replaced with a forged one. If it is a store of yours, add id: "${store.id}" to stores.${name}.`,
+          context: { store: name },
+        },
+      );
+    else if (id === undefined && namedIds === undefined) {
       this.#onWarning(
         `The id of the store is not pinned, so a substituted store would go unnoticed: add id: "${store.id}" to stores.${name}.`,
       );

@@ -1,4 +1,16 @@
-import { chmod, copyFile, cp, mkdir, readdir, rename, rm, symlink, unlink } from 'node:fs/promises';
+import {
+  chmod,
+  copyFile,
+  cp,
+  mkdir,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  symlink,
+  unlink,
+  writeFile,
+} from 'node:fs/promises';
 import { type KlosetError } from '@etcd-kloset/errors';
 import {
   clusterByName,
@@ -75,7 +87,7 @@ describe('a store of the pool', () => {
     expect(stores.hasKeyFor('main', 'decrypt')).toBe(true);
   });
 
-  it('must match the configured id or the writer key, even if the owner key opens it', async () => {
+  it('must match the configured id, the writer key or the identity file, even if the owner key opens it', async () => {
     const { store: id } = main.bundle;
     // A different store for the same owner replaces it.
     const identityFile = other.pathInFolder('identity');
@@ -103,6 +115,20 @@ describe('a store of the pool', () => {
     expect(warnings).toEqual([]);
     expect(await code(wrong, 'decrypt')).toBe('opened');
     expect(warnings).toEqual([expect.stringContaining(`add id: "${other.bundle.store}" to stores.main`)]);
+
+    const namingFile = other.pathInFolder('identity-with-ids');
+    const nameStores = async (...ids: string[]): Promise<void> => {
+      const comments = ids.map((each) => `# store ${each}\n`).join('');
+      await writeFile(namingFile, (await readFile(identityFile, 'utf8')) + comments, { mode: 0o600 });
+    };
+    const named = { url, identityFile: namingFile };
+    await nameStores(id);
+    for (const need of ['read', 'backup', 'decrypt'] as const)
+      expect(await code(named, need)).toBe('store.changed');
+    expect(await code({ ...named, id: other.bundle.store }, 'decrypt')).toBe('opened');
+    await nameStores(id, other.bundle.store);
+    expect(await code(named, 'decrypt')).toBe('opened');
+    expect(warnings).toHaveLength(1);
   });
 
   it('says that the key of an owner is needed where it is not configured', async () => {
