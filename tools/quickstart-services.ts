@@ -28,7 +28,7 @@ export async function backUpThroughServices({
 }: Installation): Promise<void> {
   const redis = await RedisServer.start(redisProgram);
   const [port] = await reserveFreePorts(1);
-  const options = `--store backups --key-file owner.key --cluster demo --endpoints ${endpoints.join(',')}`;
+  const options = `--store backups --identity-file owner.key --cluster demo --endpoints ${endpoints.join(',')}`;
   console.log(`$ npm start -- ${options} &`);
   const services = spawn(
     process.execPath,
