@@ -225,7 +225,7 @@ async function describeUnusableSnapshots(
   if (!hasSkippedSnapshots) return undefined;
   const { validSnapshots, intactSnapshots, unreadable } = await readSnapshotCatalog(cluster);
   const isLater = ({ id }: { readonly id: string }): boolean =>
-    +parseIdTime(id) > lastSeenMs && id > end.base.id;
+    +parseIdTime(id) >= lastSeenMs && id > end.base.id;
   const unreadableSnapshot = unreadable.findLast(isLater);
   if (unreadableSnapshot !== undefined)
     return `the record of snapshot ${unreadableSnapshot.id} cannot be read`;
