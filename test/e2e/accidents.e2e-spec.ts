@@ -79,7 +79,11 @@ await describeWith(requireEtcd(), 'a folder store', () => {
       code: 0,
       stdout: expect.stringContaining('in the change log') as string,
     });
-    for (const words of [['status', '--max-lag', '1d'], ['check'], ['forget', '--prune']])
+    // The rotation has retired the writer's key, which is the only problem of the original too.
+    expect(JSON.parse((await runOnCopy('status', '--max-lag', '1d', '--json')).stdout)).toMatchObject({
+      problems: [{ code: 'key.expiring' }],
+    });
+    for (const words of [['check'], ['forget', '--prune']])
       expect(await runOnCopy(...words)).toMatchObject({
         code: 0,
         stderr: expect.not.stringContaining('warning') as string,

@@ -33,6 +33,7 @@ await describeWith(requireEtcd(), "the manual's steps for a leaked secret", () =
   it('give a store that has the history from before the leak, but not the secret', async () => {
     const client = await etcd.createClient();
     for (const store of ['old', 'new']) await succeed(store, `init --generate-identity ${store}.key`);
+    await client.put('/app/name', 'shop');
     await client.put('/app/config', 'value-before');
     const { snapshot } = JSON.parse(await succeed('old', 'backup --json')) as { snapshot: string };
     const time = new Date().toISOString();

@@ -204,7 +204,11 @@ await describeWith(requireEtcd(), 'point-in-time recovery', (tools) => {
     await storage.close();
 
     const mismatch = `does not match the hash of etcd member m1 at revision ${tail}`;
-    expect(await restore('latest', '--time', 'now')).toMatchObject({ verification: 'mismatch' });
+    expect(await prod.run('restore', 'latest', '--output', prod.newFile())).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(mismatch) as string,
+    });
+    expect(await restore(id, '--revision', String(tail))).toMatchObject({ verification: 'mismatch' });
     for (const command of [
       ['drill', '--etcd', tools.etcd, '--etcdutl', tools.etcdutl!],
       ['check', '--read-data'],

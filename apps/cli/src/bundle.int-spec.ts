@@ -135,7 +135,7 @@ await describeWith(requireEtcd(), 'the release archive and the Debian package', 
       launcher = path.join(system, 'usr/bin/etcd-kloset');
       expect(await kloset('--version')).toMatchObject({ code: 0, stdout: `etcd-kloset ${version}\n` });
       const unit = readFileSync(path.join(system, 'usr/lib/systemd/system/etcd-backup.service'), 'utf8');
-      expect(unit).toContain('\nExecStart=/usr/bin/etcd-kloset backup ');
+      expect(unit).toContain('\nExecStart=/usr/bin/etcd-kloset backup\n');
       const licences = readFileSync(
         path.join(system, 'usr/lib/etcd-kloset/THIRD-PARTY-LICENSES.txt'),
         'utf8',

@@ -206,7 +206,9 @@ await describeWith(requireEtcd(), 'restore --data-dir', (tools: EtcdTools) => {
     rmSync(file);
     const ended = await program.run(restore('signed-in', at('signed-in')));
     expect(ended.code).toBe(0);
-    expect(ended.stderr).toMatch(/warning: authentication is enabled .* passwords are restored[^]*makes the/);
+    expect(ended.stderr).toMatch(
+      /warning: authentication is enabled .* passwords are restored[^]*is creating the data directory/,
+    );
     expect((await program.run(restore('plain', at('open')))).stderr).not.toContain('authentication');
   });
 

@@ -71,7 +71,8 @@ await describeWith(requireEtcd(), 'a data loss', () => {
       await expect(
         openSnapshot(test.cluster.store, createOwnerRing(test.bundle), 'latest', 'prod'),
       ).rejects.toMatchObject({
-        context: { snapshot: afterLoss.id, reason: 'data-loss' },
+        code: 'snapshot.ambiguous',
+        message: expect.stringContaining(`Snapshot ${afterLoss.id} was taken after the loss`) as string,
       });
     });
 

@@ -134,7 +134,7 @@ await describeWith(requireEtcd('3.5'), 'an incremental snapshot', (tools) => {
       this: ProductClient,
       id,
     ) {
-      await client.revokeLease(lease);
+      if (id === lease) await client.revokeLease(lease);
       return leaseGrantedTtl.call(this, id);
     });
     const incremental = await backUp().finally(() => spy.mockRestore());
