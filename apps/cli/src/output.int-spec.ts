@@ -114,7 +114,7 @@ await describeWith(requireEtcd(), 'the output of the program', () => {
         const { code, stderr } = await program.run(words);
         expect(code).toBe(1);
         expect(stderr).toMatch(
-          new RegExp(`the record of snapshot ${newest!} cannot be read[\\s\\S]*name snapshot ${older!}`),
+          new RegExp(`the record of snapshot ${newest!} cannot be read[\\s\\S]* ${older!}[:.]`),
         );
       }
       const check = await program.run(['check', ...owner, '--cluster', 'damaged']);

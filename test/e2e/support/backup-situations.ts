@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type EtcdCluster, type EtcdMember } from '@etcd-kloset/testing';
 
-export interface Stage {
+interface Stage {
   readonly etcd: EtcdCluster;
   /** Stores an earlier snapshot, which does not count as the scheduled one of this hour. */
   readonly backUp: () => Promise<unknown>;

@@ -10,6 +10,6 @@ export {
   type PostOptions,
   postOnce,
 } from './post-once.ts';
-export { isPublicAddress, type Resolve, resolveAllowedAddresses } from './public-address-lookup.ts';
+export { type Resolve, resolveAllowedAddresses } from './public-address-lookup.ts';
 export { buildTlsContext } from './tls-context.ts';
 export { type CaFile } from './trusted-certificates.ts';

@@ -10,7 +10,6 @@ export {
   extractChangeLogReports,
   verifyAllChangeLogs,
 } from './change-log-verification-reports.ts';
-export { findDataLoss } from '@etcd-kloset/change-log';
 export {
   type ChangeLogState,
   readChangeLogState,

@@ -31,6 +31,6 @@ export async function assertNotCancelled(redis: RedisHandle, backupId: string): 
   if ((await orRedisError(redis.client.exists(committedKey))) === 0) throw cancelledError();
 }
 
-export function cancelledError(): JobsError {
+function cancelledError(): JobsError {
   return new JobsError('backup.cancelled', 'The backup was cancelled.');
 }

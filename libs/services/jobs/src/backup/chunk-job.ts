@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { outageSince, storeName, uuid } from './backup-job.ts';
 
 /** Identifies a staged chunk by backup, attempt and sequence number (starting at 0). */
-export const chunkRefSchema = z.strictObject({
+const chunkRefSchema = z.strictObject({
   backup: uuid,
   attempt: uuid,
   sequence: z.number().int().nonnegative(),

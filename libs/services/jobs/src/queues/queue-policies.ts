@@ -35,7 +35,7 @@ export interface BackOff {
 }
 
 /** Finished jobs beyond this count or age are removed when the next job in the queue finishes. */
-export interface Retention {
+interface Retention {
   readonly count: number;
   readonly ageSeconds: number;
 }

@@ -1,6 +1,6 @@
 import { JobsError } from '../errors.ts';
 
-export const DEFAULT_PREFIX = 'etcd-kloset';
+const DEFAULT_PREFIX = 'etcd-kloset';
 
 /**
  * Puts the prefix in braces, which makes it a Redis Cluster hash tag. All keys then share one slot, and a

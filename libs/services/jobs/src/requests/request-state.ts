@@ -23,7 +23,7 @@ import { keys } from '../redis/key-names.ts';
 import { orRedisError } from '../redis/redis-errors.ts';
 
 /** How long the state of a request is kept. */
-export const REQUEST_STATE_TTL_MS = 7 * DAY_MS;
+const REQUEST_STATE_TTL_MS = 7 * DAY_MS;
 
 const requestFields = {
   request: uuid,
@@ -37,7 +37,7 @@ const requestFields = {
 /**
  * The state stored in `request:<id>`: the request was either refused, or accepted as a new or joined backup.
  */
-export const requestStateSchema = z.discriminatedUnion('state', [
+const requestStateSchema = z.discriminatedUnion('state', [
   z.object({
     ...requestFields,
     state: z.literal('accepted'),

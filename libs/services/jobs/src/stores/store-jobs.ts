@@ -18,7 +18,7 @@ export type StoreTask = (typeof STORE_TASKS)[number];
  * The commands that users can send to the maintenance worker: pin a snapshot, unpin it, or confirm
  * incidents, which releases the restore points that they hold.
  */
-export const ORDERS = ['pin', 'unpin', 'accept'] as const;
+const ORDERS = ['pin', 'unpin', 'accept'] as const;
 export type OrderKind = (typeof ORDERS)[number];
 
 const orderSchema = z.strictObject({
@@ -111,7 +111,7 @@ export const copyResultSchema = z.object({
 export type CopyResult = z.infer<typeof copyResultSchema>;
 
 /** The progress that a replication job reports about once a second. */
-export const copyProgressSchema = z.object({
+const copyProgressSchema = z.object({
   objects: z.number(),
   bytes: z.number(),
   expectedBytes: z.number(),
@@ -150,7 +150,7 @@ export const thawJobSchema = z.strictObject({
 export type ThawJob = z.infer<typeof thawJobSchema>;
 
 /** The return value of a retrieval job. */
-export const thawResultSchema = z.object({
+const thawResultSchema = z.object({
   /** The number of chunks that are now readable. `bytes` is their total size. */
   objects: z.number(),
   bytes: z.number(),
