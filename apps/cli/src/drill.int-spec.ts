@@ -131,14 +131,18 @@ await describeWith(tools, 'drill', ([etcd, { programs }]) => {
   });
 
   it.each(['SIGTERM', 'SIGKILL'] as const)('leaves nothing behind after %s', async (signal) => {
-    const reported = at(`endpoint-${signal}`);
-    const probe = `echo $DRILL_ENDPOINT > ${reported}.new && mv ${reported}.new ${reported} && sleep 600`;
+    const reported = at(`processes-${signal}`);
+    const listProcesses = 'for each in /proc/[0-9]*; do [ $each/cwd -ef . ] && echo $each/cwd; done';
+    const probe = `${listProcesses} > ${reported}.new; mv ${reported}.new ${reported} && sleep 600`;
     const ended = program.run(drill('latest', '--cluster', 'one', '--no-record', '--probe', probe), {
       onStart: (child) => void until(() => existsSync(reported)).then(() => child.kill(signal)),
     });
     expect((await ended).code).toBe(signal === 'SIGTERM' ? 143 : null);
     await until(() => readdirSync(at('temporary')).length === 0);
-    await expect(fetch(`${readFileSync(reported, 'utf8').trim()}/health`)).rejects.toThrow('fetch failed');
+    // etcd and the probe work in the drill's folder.
+    const workingDirectories = readFileSync(reported, 'utf8').trim().split('\n');
+    expect(workingDirectories).toHaveLength(2);
+    await until(() => !workingDirectories.some(existsSync));
   });
 });
 

@@ -43,12 +43,11 @@ export const drillOptions = {
 export const drill = defineCommand({
   name: 'drill',
   about: 'run a test restore and measure how long it takes',
-  details: `Restores the data into a private folder, starts an etcd on it that listens only on this
-machine, and compares its keys and its HashKV with the backup. Everything is removed afterwards. Needs the
-owner key, and the etcd and etcdutl versions that the cluster runs. The test etcd has no authentication, so
-use a machine without other users.
+  details: `Restores the data into a private folder, starts an etcd on it that only your user can
+reach, and compares its keys and its HashKV with the backup. Everything is removed afterwards. Needs the
+owner key, and the etcd and etcdutl versions that the cluster runs.
 
-The probe command receives the address in ETCDCTL_ENDPOINTS and DRILL_ENDPOINT, and the restore point in
+The probe command receives the unix:// address in ETCDCTL_ENDPOINTS and DRILL_ENDPOINT, and the restore point in
 DRILL_CLUSTER, DRILL_SNAPSHOT and DRILL_REVISION.
 
 The signed result is saved in the store for \`status --require-drill\`. The exit code is 1 if a drill fails.`,

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { chmod, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
@@ -111,6 +111,27 @@ for (const version of testedEtcdVersions()) {
         keys: 20,
       });
       expect(await readdir(temporaryFolder)).toEqual([]);
+    });
+
+    it.each([
+      ['an ordinary', () => temporaryFolder],
+      ['a long', () => path.join(scratch.folder, `one, two ${'x'.repeat(100)}`)],
+    ])('has no TCP port, and only sockets in its private folder below %s path', async (_, getParent) => {
+      await mkdir(getParent(), { recursive: true });
+      const looked = path.join(scratch.folder, 'sockets');
+      const command = `exec > ${looked}
+        stat -L -c %a "$(dirname "\${DRILL_ENDPOINT#unix://}")"
+        for process in /proc/[0-9]*; do
+          [ "$process/cwd" -ef . ] && grep -q 'listen-client-url[s]' "$process/cmdline" || continue
+          echo etcd
+          for inode in $(ls -l "$process/fd" | sed -n 's/.*socket:.//p' | tr -d ']'); do
+            cat /proc/net/tcp* | awk -v inode="$inode" '$10 == inode && $4 == "0A" { print "listens at " $2 }'
+          done
+        done
+        cd / && ${tools.etcdctl} get --print-value-only /k/8`;
+      const result = await runDrill(verifiedSnapshot.id, { temporaryFolder: getParent(), probe: { command } });
+      expect(result).toMatchObject({ passed: true });
+      expect(readFileSync(looked, 'utf8')).toBe('700\netcd\nvalue 28\n');
     });
 
     it('restores an earlier revision, which no member has verified', async () => {

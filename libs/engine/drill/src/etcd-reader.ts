@@ -43,10 +43,10 @@ export function createEtcdReader(endpoint: string, signal: AbortSignal | undefin
   const etcd = new Etcd3WithHashKV({
     hosts: endpoint,
     grpcOptions: {
-      // Disable the proxy, because HTTP_PROXY would otherwise apply to this loopback connection.
+      // Disable the proxy, because HTTP_PROXY would otherwise apply to this local connection.
       'grpc.enable_http_proxy': 0,
       // Use a separate subchannel pool, so that a new reader does not inherit the backoff of an earlier reader that
-      // found the port closed.
+      // found no socket.
       'grpc.use_local_subchannel_pool': 1,
     },
   });

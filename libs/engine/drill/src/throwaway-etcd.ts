@@ -1,7 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
+import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EtcdError } from '@etcd-kloset/etcd';
 import { SnapshotOperationError, getNohupSpawnOptions } from '@etcd-kloset/snapshot-io';
@@ -9,9 +8,12 @@ import { pollUntil } from '@etcd-kloset/timing';
 import { type EtcdReader } from './etcd-reader.ts';
 import { type DrillWorkspace } from './workspace.ts';
 
-/** A temporary single-member etcd that serves the restored data on loopback. */
+/**
+ * A temporary single-member etcd that serves the restored data without authentication. It therefore has no TCP port, only
+ * Unix sockets in the private workspace.
+ */
 export interface ThrowawayEtcd {
-  /** `http://127.0.0.1:…` */
+  /** `unix:///…` */
   readonly endpoint: string;
   readonly reader: EtcdReader;
   /** Explains a failed request: returns etcd's last error if it has exited, or else the given error. */
@@ -30,8 +32,12 @@ interface ThrowawayOptions {
   readonly signal: AbortSignal | undefined;
 }
 
-/** How many ports are tried, because another process may take a free port before etcd binds it. */
-const PORTS = 5;
+/** etcd creates its sockets in its working directory, and older releases require a name of the form HOST:PORT. */
+const CLIENT_SOCKET = 'localhost:0';
+/** The peer listener answers client requests too. */
+const PEER_SOCKET = 'localhost:1';
+/** A path that fits into a socket address on every platform, and needs no escaping in a URL or a list of endpoints. */
+const USABLE_SOCKET_PATH = /^[\w./:+-]{1,103}$/;
 const POLL_MS = 50;
 /** The timeout for starting etcd. With a database of 8 GB, etcd needs a minute or two. */
 const START_LIMIT_MS = 15 * 60_000;
@@ -41,7 +47,7 @@ const STOP_LIMIT_MS = 5_000;
 const END_MS = 1_000;
 const GIB = 2 ** 30;
 
-/** Generates a unique member name, which proves that the etcd answering on the port is ours. */
+/** Generates a unique member name, which proves that etcd serves the restored data directory. */
 export function generateMemberName(): string {
   return `drill-${randomBytes(8).toString('hex')}`;
 }
@@ -50,32 +56,41 @@ export function generateMemberName(): string {
  * @throws SnapshotOperationError `drill.etcd-failed` or `drill.no-space` with etcd's last error; the signal's reason
  */
 export async function startTemporaryEtcd(options: ThrowawayOptions): Promise<ThrowawayEtcd> {
-  for (let attemptsLeft = PORTS - 1; ; attemptsLeft--) {
-    const port = await findFreePort();
-    const etcdProcess = spawnEtcd(options, port);
-    try {
-      const reader = await waitUntilServing(etcdProcess, options);
-      return {
-        reader,
-        endpoint: etcdProcess.endpoint,
-        async explainRequestFailure(error) {
-          if (!(error instanceof EtcdError)) return error;
-          await Promise.race([sleep(END_MS), etcdProcess.exitPromise]);
-          return buildErrorIfEtcdExited(etcdProcess, options) ?? error;
-        },
-        stop: () => stopEtcd(etcdProcess, reader),
-      };
-    } catch (error) {
-      await stopEtcd(etcdProcess);
-      options.signal?.throwIfAborted();
-      if (attemptsLeft === 0 || !etcdProcess.readStderr().includes('address already in use')) throw error;
-    }
+  const etcdProcess = spawnEtcd(options);
+  try {
+    const endpoint = `unix://${findSocketPath(options.workspace, etcdProcess.child)}`;
+    const reader = await waitUntilServing(etcdProcess, endpoint, options);
+    return {
+      reader,
+      endpoint,
+      async explainRequestFailure(error) {
+        if (!(error instanceof EtcdError)) return error;
+        await Promise.race([sleep(END_MS), etcdProcess.exitPromise]);
+        return buildErrorIfEtcdExited(etcdProcess, options) ?? error;
+      },
+      stop: () => stopEtcd(etcdProcess, reader),
+    };
+  } catch (error) {
+    await stopEtcd(etcdProcess);
+    options.signal?.throwIfAborted();
+    throw error;
   }
+}
+
+/** Linux has a short second path to the working directory of a process, which only that process's user can follow. */
+function findSocketPath({ folder }: DrillWorkspace, { pid = 0 }: ChildProcess): string {
+  const socketPath = path.resolve(folder, CLIENT_SOCKET);
+  if (USABLE_SOCKET_PATH.test(socketPath)) return socketPath;
+  if (process.platform === 'linux') return `/proc/${pid}/cwd/${CLIENT_SOCKET}`;
+  throw new SnapshotOperationError(
+    'restore.data-dir-failed',
+    `cannot run a drill in ${path.dirname(folder)}, because a socket cannot have that path`,
+    { advice: 'Choose a folder with a short and plain path, such as --temp-dir /tmp.' },
+  );
 }
 
 interface Running {
   readonly child: ChildProcess;
-  readonly endpoint: string;
   readonly exitPromise: Promise<unknown>;
   /** How the process ended, or undefined while it runs. */
   readonly getExitReason: () => string | undefined;
@@ -84,21 +99,21 @@ interface Running {
 
 function spawnEtcd(
   { program: etcdBinaryPath, dataDir, name, databaseBytes, workspace }: ThrowawayOptions,
-  port: number,
 ): Running {
-  const endpoint = `http://127.0.0.1:${port}`;
+  const clientUrl = `unix://${CLIENT_SOCKET}`;
   const placeholderPeerUrl = 'http://127.0.0.1:0';
   const child = spawn(
-    etcdBinaryPath,
+    path.resolve(etcdBinaryPath),
     [
-      ...['--name', name, '--data-dir', dataDir, '--logger=zap', '--log-level=warn'],
-      ...['--listen-client-urls', endpoint, '--advertise-client-urls', endpoint],
-      ...['--listen-peer-urls', placeholderPeerUrl, '--initial-advertise-peer-urls', placeholderPeerUrl],
+      ...['--name', name, '--data-dir', path.resolve(dataDir), '--logger=zap', '--log-level=warn'],
+      ...['--listen-client-urls', clientUrl, '--advertise-client-urls', clientUrl],
+      ...['--listen-peer-urls', `unix://${PEER_SOCKET}`, '--initial-advertise-peer-urls', placeholderPeerUrl],
       ...['--initial-cluster', `${name}=${placeholderPeerUrl}`],
       // Leave room in the quota, because a probe may write.
       `--quota-backend-bytes=${2 * databaseBytes + 2 * GIB}`,
     ],
     {
+      cwd: workspace.folder,
       stdio: ['ignore', 'ignore', 'pipe'],
       env: withoutEtcdVariables(process.env),
       ...getNohupSpawnOptions(),
@@ -122,7 +137,7 @@ function spawnEtcd(
       recordExit(code === null ? `was ended by ${signal}` : `ended with exit code ${code}`),
     );
   });
-  return { child, endpoint, exitPromise, getExitReason: () => exitReason, readStderr: () => stderrText };
+  return { child, exitPromise, getExitReason: () => exitReason, readStderr: () => stderrText };
 }
 
 function buildErrorIfEtcdExited(
@@ -135,7 +150,7 @@ function buildErrorIfEtcdExited(
     : etcdFailedError(`${etcdBinaryPath} ${exitReason} on the restored data`, extractLastError(readStderr()));
 }
 
-async function waitUntilServing(running: Running, options: ThrowawayOptions): Promise<EtcdReader> {
+async function waitUntilServing(running: Running, endpoint: string, options: ThrowawayOptions): Promise<EtcdReader> {
   const { program: etcdBinaryPath, name, signal } = options;
   let lastError: EtcdError;
   const throwStartError = (): never => {
@@ -144,7 +159,7 @@ async function waitUntilServing(running: Running, options: ThrowawayOptions): Pr
   const attemptConnection = async (): Promise<EtcdReader | undefined> => {
     const exitError = buildErrorIfEtcdExited(running, options);
     if (exitError !== undefined) throw exitError;
-    const readerOrError = await tryConnectAndVerifyMember(running.endpoint, name, signal);
+    const readerOrError = await tryConnectAndVerifyMember(endpoint, name, signal);
     if (!(readerOrError instanceof EtcdError)) return readerOrError;
     lastError = readerOrError;
     return AUTH_ERROR_CODES.has(readerOrError.code) ? throwStartError() : undefined;
@@ -185,16 +200,6 @@ async function stopEtcd({ child, exitPromise, getExitReason }: Running, reader?:
   const forceKillTimer = setTimeout(() => child.kill('SIGKILL'), STOP_LIMIT_MS);
   await exitPromise;
   clearTimeout(forceKillTimer);
-}
-
-async function findFreePort(): Promise<number> {
-  const server = createServer();
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, 'close');
-  return port;
 }
 
 /**

@@ -100,15 +100,16 @@ function applyWriteAheadLog(
   name: string,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const ephemeralLoopbackUrl = 'http://127.0.0.1:0';
+  const placeholderUrl = 'http://127.0.0.1:0';
   const flags = [
     `--name=${name}`,
     `--data-dir=${dataDir}`,
     '--force-new-cluster',
-    `--advertise-client-urls=${ephemeralLoopbackUrl}`,
-    `--listen-peer-urls=${ephemeralLoopbackUrl}`,
-    `--initial-advertise-peer-urls=${ephemeralLoopbackUrl}`,
-    `--initial-cluster=${name}=${ephemeralLoopbackUrl}`,
+    `--advertise-client-urls=${placeholderUrl}`,
+    // The peer listener answers client requests too, so it is also a socket in the private working directory.
+    '--listen-peer-urls=unix://localhost:1',
+    `--initial-advertise-peer-urls=${placeholderUrl}`,
+    `--initial-cluster=${name}=${placeholderUrl}`,
   ];
   return runEtcdUntilReady(etcd, flags, signal);
 }

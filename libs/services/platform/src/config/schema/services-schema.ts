@@ -177,7 +177,7 @@ export const workersSchema = z
           .meta({ description: 'The etcdutl executable. Default: the one on PATH.' }),
         probe: textSchema().optional().meta({
           description:
-            'A command that checks the restored etcd and exits with 0 on success. The variable `DRILL_ENDPOINT` holds its address.',
+            'A command that checks the restored etcd and exits with 0 on success. The variable `DRILL_ENDPOINT` holds its `unix://` address.',
         }),
       })
       .prefault({})
