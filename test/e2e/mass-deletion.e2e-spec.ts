@@ -75,7 +75,7 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', (tools) =
     await etcd.etcdctl(['del', '--prefix', '/apisix/']);
     await client.put('/app/0', 'written later');
     const { cause, remedy } = (await listDeletions())[0]!;
-    expect(cause).toBe('40 keys under /apisix/routes/ were deleted after revision 4.');
+    expect(cause).toBe('40 keys under /apisix/ were deleted after revision 4.');
     expect(remedy).not.toMatch(/kubectl|namespace|object/);
     expect(await listDeletions('--ignore-prefix', '/api*/')).toEqual([]);
     expect(await run('status', '--ignore-prefix', '/apisix')).toMatchObject({ code: 2 });

@@ -513,6 +513,17 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
     expect(await diff(`before=${later}&namespace=shop`)).toMatchObject([{ key: DB }, { differ: 1 }]);
     // Nothing was compacted, so the comparison covers the whole history.
     expect(await diff('prefix=plain')).toMatchObject([{ change: 'added', key: 'plain' }, { differ: 1 }]);
+
+    const key = '/registry/deployments/shop/db';
+    await etcd.etcdctl(['put', key, object('Deployment', 'db', { env: [{ name: 'DB', value: 'marked' }] })]);
+    const query = `before=${await store.backUp('prod', etcd.endpoints)}&prefix=${key}`;
+    await etcd.etcdctl(['del', key]);
+    const withValue = (value: string) => ({ object: { env: [{ name: 'DB', value }] } });
+    expect((await diff(query))[0]).toMatchObject({ before: { masked: true, ...withValue('hidden value 1') } });
+    expect(JSON.stringify(await diff(`${query}&as=yaml`))).toContain('value: hidden value 1');
+    expect((await diff(`${query}&showSecrets=true`, 'secrets-reader'))[0]).toMatchObject({
+      before: { masked: false, ...withValue('marked') },
+    });
   });
 
   it('provide the history of a key across all snapshots', async () => {

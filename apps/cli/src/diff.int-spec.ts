@@ -216,6 +216,29 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
     ]);
   });
 
+  it('`diff` and `log` mask variables and passwords unless --show-secrets is given, and show that they changed', async () => {
+    const put = (value: string): Promise<bigint> => {
+      const spec = { env: [{ name: 'DB', value }], adminPassword: 'marked-and-unchanged' };
+      return client.put('/registry/deployments/shop/db', object('Deployment', 'db', { spec }));
+    };
+    const first = await put('marked-first');
+    await put('marked-second');
+    const cluster = [...owner, '--cluster', 'masked'];
+    await program.runAndParseJson(['backup', ...cluster, ...live]);
+    for (const command of [
+      ['diff', `latest@${first}`, 'latest'],
+      ['log', 'deploy/db', '-n', 'shop'],
+    ])
+      for (const format of [[], ['--json']]) {
+        const { stdout } = await program.run([...command, ...cluster, ...format]);
+        expect(stdout).not.toContain('marked-');
+        expect(new Set(stdout.match(/hidden value \d/g)).size).toBe(3);
+        const shown = await program.run([...command, ...cluster, ...format, '--show-secrets']);
+        expect(shown.stdout).toMatch(/marked-first[^]*marked-second/);
+      }
+    await client.delete('/registry/deployments/shop/db');
+  });
+
   it('`log` lists each version once across all snapshots, with the best known time', async () => {
     const times: string[] = [];
     const backUpTimed = async (): Promise<void> => {

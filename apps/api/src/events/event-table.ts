@@ -6,7 +6,7 @@ import {
   type ClusterEvidence,
   type ClusterReading,
   type CommandAccess,
-  formatRollbackCommand,
+  formatRollbackCommand, listTopFolders,
   type KeptSnapshot,
   type Problem,
   type ProblemCode,
@@ -238,7 +238,8 @@ export function describeMassDeletions(
         stored.policy?.massDeletion ?? defaults,
       );
       const command = formatRollbackCommand(access, place.cluster, deletion.revisionBefore);
-      return { type: 'cluster.mass-deletion', data: { ...report, ...place, command } };
+      const prefixes = report.prefixes && listTopFolders(report.prefixes);
+      return { type: 'cluster.mass-deletion', data: { ...report, ...place, prefixes, command } };
     },
   );
 }

@@ -12,6 +12,8 @@ import {
   parseObjectKey,
   toYaml,
   readObjectType,
+  type SecretHider,
+  toJson,
   type ValueDecryptor,
   withoutManagedFields,
 } from '@etcd-kloset/kubernetes';
@@ -137,6 +139,20 @@ export function toValueFields(
       ? { yaml: toYaml(withoutManagedFields(shownObject)) }
       : { object: shownObject }),
     ...(object.unknownFields.length > 0 && { unknownFields: object.unknownFields }),
+  };
+}
+
+/** Also hides variables and passwords in an object that is not a Secret. */
+export function toComparedValueFields(
+  value: DecodedValue,
+  options: ShowOptions,
+  hideSecrets: SecretHider,
+): JsonObject {
+  if (options.showSecrets || value.object === undefined) return toValueFields(value, options);
+  const object = hideSecrets(value.object.object);
+  return {
+    ...toValueFields({ ...value, object: { ...value.object, object }, isSecret: false }, options),
+    masked: value.isSecret || toJson(object) !== toJson(value.object.object),
   };
 }
 

@@ -6,6 +6,7 @@ import {
   type ReadValue as ChangedValue,
 } from '@etcd-kloset/inspect';
 import {
+  createSecretHider,
   type Json,
   type JsonObject,
   KubernetesError,
@@ -25,7 +26,7 @@ import { createCloseSignal } from '../http/stream-response.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { requireThawed, SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
-import { decodeValue, type DecodedValue, toValueFields } from './decode-value.ts';
+import { decodeValue, type DecodedValue, toComparedValueFields } from './decode-value.ts';
 import { sendSpooledResponse } from './send-spooled-response.ts';
 import {
   type OpenedView,
@@ -129,16 +130,15 @@ export class DiffService {
           lookAfter: externalStateWarning,
         }: Change): Json => {
           const { group = null, resource = null, name = null } = parsedObjectKey ?? {};
+          const hideSecrets = createSecretHider();
           const toValueDocument = (value: ChangedValue | undefined): Json => {
             if (value === undefined) return null;
             const entry = { latin1Key: key, key: Buffer.from(key, 'latin1') };
             const decodedValue = decodeValue(entry, value.bytes, decryptor, kubernetesPrefixes);
-            return toValueFields(
+            return toComparedValueFields(
               includeNoise || outputFormat === 'object' ? decodedValue : withoutNoisyFields(decodedValue),
-              {
-                as: outputFormat,
-                showSecrets,
-              },
+              { as: outputFormat, showSecrets },
+              hideSecrets,
             );
           };
           const objectNamespace = parsedObjectKey?.namespace ?? null;

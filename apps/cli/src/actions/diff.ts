@@ -1,4 +1,4 @@
-import { toJson, type ValueDecryptor } from '@etcd-kloset/kubernetes';
+import { type SecretHider, toJson, type ValueDecryptor } from '@etcd-kloset/kubernetes';
 import {
   toTextOrBase64Field,
   type Change,
@@ -19,6 +19,7 @@ import {
   formatResourceWithGroup,
   formatAsKubectlNameOrKey,
   chooseDiffLineStyle,
+  chooseSecretHider,
   toValueDocument,
 } from '../output/value-diff.ts';
 import { formatCount, formatCountWithNoun } from '../output/format.ts';
@@ -99,11 +100,12 @@ async function printDifferences(
       const isFirst = changeCounts.count === 0;
       changeCounts.add(change);
       if (isSummaryOnly) continue;
+      const hideSecrets = chooseSecretHider(showSecrets);
       if (report.json)
-        outputBuffer.add(`${isFirst ? '' : ',\n'}${toJson(toChangeDocument(change, showSecrets))}`);
+        outputBuffer.add(`${isFirst ? '' : ',\n'}${toJson(toChangeDocument(change, hideSecrets))}`);
       else
         outputBuffer.add(
-          `\n${[formatChangeTitle(change), ...formatChangeLines(change, { withNoise: includeNoise, showSecrets })].join('\n')}\n`,
+          `\n${[formatChangeTitle(change), ...formatChangeLines(change, { withNoise: includeNoise, hideSecrets })].join('\n')}\n`,
         );
     }
     const sides = [before, after] as const;
@@ -324,7 +326,7 @@ function toSummaryDocument(
 /** One difference in the `--json` result. @json .differences[] */
 function toChangeDocument(
   { change: changeKind, key, place: parsedObjectKey, before, after, lookAfter: externalStateWarning }: Change,
-  showSecrets: boolean,
+  hideSecrets: SecretHider,
 ) {
   const { group = null, resource = null, namespace = null, name = null } = parsedObjectKey ?? {};
   return {
@@ -334,8 +336,8 @@ function toChangeDocument(
     resource,
     namespace,
     name,
-    before: toValueDocument(before, showSecrets),
-    after: toValueDocument(after, showSecrets),
+    before: toValueDocument(before, hideSecrets),
+    after: toValueDocument(after, hideSecrets),
     lookAfter: externalStateWarning ?? null,
   };
 }

@@ -31,7 +31,7 @@ import { findAmbiguousLatestWarning } from '@etcd-kloset/restore';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { PARTIAL_SUCCESS } from '../commands/exit-codes.ts';
 import { type logOptions } from '../commands/key-history.ts';
-import { diffValueLines, chooseDiffLineStyle, toValueDocument } from '../output/value-diff.ts';
+import { diffValueLines, chooseDiffLineStyle, chooseSecretHider, toValueDocument } from '../output/value-diff.ts';
 import { formatCount, formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatShellCommand } from '../output/shell-command.ts';
 import { TextBuffer } from '../output/text-buffer.ts';
@@ -117,6 +117,7 @@ async function printHistory(
 ): Promise<ExitCode> {
   const { options, report } = invocation;
   const { includeNoise = false, showSecrets = false } = options;
+  const hideSecrets = chooseSecretHider(showSecrets);
   const {
     key,
     events,
@@ -150,7 +151,7 @@ async function printHistory(
         const currentValue = valuesByEntry.get(event.entry);
         const diffLines = diffValueLines(previousValue, currentValue, {
           withNoise: includeNoise,
-          showSecrets,
+          hideSecrets,
         });
         const isNoise =
           previousValue !== undefined &&
@@ -171,7 +172,7 @@ async function printHistory(
           );
         if (report.json) {
           const versionJson = toJson(
-            toVersionDocument(event, toValueDocument(currentValue, showSecrets), restoreCommand),
+            toVersionDocument(event, toValueDocument(currentValue, hideSecrets), restoreCommand),
           );
           outputBuffer.add(`${shownCount === 0 ? '' : ',\n'}${versionJson}`);
         } else {

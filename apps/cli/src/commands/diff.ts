@@ -20,7 +20,7 @@ export const diffOptions = {
   summary: flagOption('only count the changed objects, by kind and namespace'),
   includeNoise: flagOption('include what changes constantly: events, leases and heartbeats'),
   showSecrets: flagOption(
-    'show the values of Kubernetes Secrets (default: a mask that only shows whether they changed)',
+    'show Secrets, variables and passwords (default: a mask that only shows whether they changed)',
   ),
   revision: valueOption('N', 'use A as it was at this etcd revision; the same as A@N', parseWholeNumber),
   time: valueOption(

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
 import {
-  maskSecrets,
+  createSecretHider,
   parseJson,
   type ObjectKey,
+  type SecretHider,
   toJson,
   toYaml,
   withoutNoise,
@@ -15,7 +16,13 @@ import { type LineStyler } from './escaping-writer.ts';
 interface ValueTextOptions {
   /** Include fields that change constantly, such as heartbeats. */
   readonly withNoise?: boolean | undefined;
-  readonly showSecrets?: boolean | undefined;
+  /** Default: the values are shown as they are. */
+  readonly hideSecrets?: SecretHider | undefined;
+}
+
+/** Returns the hider for all versions of one key. */
+export function chooseSecretHider(showSecrets: boolean): SecretHider {
+  return showSecrets ? (object) => object : createSecretHider();
 }
 
 /**
@@ -107,11 +114,11 @@ function formatValue({ bytes, content }: ReadValue, options: ValueTextOptions = 
 
 function formatObject(
   { object: { object, unknownFields } }: Extract<Content, { is: 'object' }>,
-  { withNoise: includesVolatileFields, showSecrets }: ValueTextOptions,
+  { withNoise: includesVolatileFields, hideSecrets }: ValueTextOptions,
 ): string {
   const shownObject = includesVolatileFields === true ? object : withoutNoise(object);
   const unknownFieldComments = unknownFields.map((field) => `# unknown field: ${field}\n`).join('');
-  return toYaml(showSecrets === true ? shownObject : maskSecrets(shownObject)) + unknownFieldComments;
+  return toYaml(hideSecrets?.(shownObject) ?? shownObject) + unknownFieldComments;
 }
 
 /** Indents JSON, because a diff of single-line JSON is unreadable. Returns undefined for other text. */
@@ -188,10 +195,10 @@ function truncateLineAroundOffset(line: string, changeOffset: number): string {
 }
 
 /** Returns a value for `--json`: the decoded object for a Kubernetes value, and the exact bytes otherwise. */
-export function toValueDocument(value: ReadValue | undefined, showSecrets: boolean) {
+export function toValueDocument(value: ReadValue | undefined, hideSecrets: SecretHider) {
   if (value === undefined) return null;
   const { bytes, content } = value;
   if (content.is !== 'object') return toTextOrBase64Field('value', bytes);
   const { object, unknownFields } = content.object;
-  return { object: showSecrets ? object : maskSecrets(object), unknownFields };
+  return { object: hideSecrets(object), unknownFields };
 }

@@ -31,6 +31,7 @@ export {
   type ManifestOptions,
 } from './objects/manifest.ts';
 export { hasLabels } from './objects/has-labels.ts';
+export { createSecretHider, hideSecrets, type SecretHider } from './objects/hide-secrets.ts';
 export { typeHasSecretFields, maskSecrets } from './objects/mask-secrets.ts';
 export { buildNodeCommands } from './objects/node-label-and-taint-commands.ts';
 export { isNoisyResource, withoutManagedFields, withoutNoise } from './objects/noisy-fields.ts';

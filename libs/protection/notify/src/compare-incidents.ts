@@ -6,6 +6,7 @@ import {
   formatProblemTitle,
   type Incident,
   listIncidents,
+  listTopFolders,
   type Problem,
   PROBLEM_KINDS,
   type ProblemList,
@@ -62,7 +63,8 @@ export function selectChannelProblems(
 }
 
 export function adviseOn(problem: Problem, { findAccess }: Situation): ReturnType<typeof formatAdvice> {
-  return formatAdvice(problem, findAccess?.(problem) ?? { store: problem.store });
+  const deleted = problem.deleted && { ...problem.deleted, prefixes: listTopFolders(problem.deleted.prefixes) };
+  return formatAdvice({ ...problem, deleted }, findAccess?.(problem) ?? { store: problem.store });
 }
 
 /** The incidents that should be open in a channel. */

@@ -370,6 +370,16 @@ describe('a heartbeat', () => {
   const pingAt = async (second: number, ...problems: Problem[]): Promise<string[]> =>
     (await notify(second, problems, [BEAT])).map((line) => line.split(' ')[0]!);
 
+  it('names only the first folder of deleted keys, as every other channel does', async () => {
+    const deleted = { hasObjects: false, prefixes: ['/sessions/TOKEN/a/', '/sessions/TOKEN/b/', 'jobs/TOKEN/'] };
+    await notify(0, [{ ...deletion, deleted }], [BEAT, HOOK]);
+    expect(received).toHaveLength(2);
+    for (const { body } of received) {
+      expect(body).toContain('write-back latest /sessions/ jobs/ --revision 7');
+      expect(body).not.toContain('TOKEN');
+    }
+  });
+
   it('fails briefly once a mass deletion is delivered, and again for a later backup failure', async () => {
     answers.set(DOWN, { status: 503 });
     expect(await pingAt(0, deletion)).toEqual([]);

@@ -437,7 +437,7 @@ export const diffSnapshots = defineRoute({
   tag,
   summary: 'Compare a snapshot with another snapshot or an earlier revision',
   description:
-    'Returns JSON Lines, sorted by key. Each line has `change` (`added`, `removed` or `changed`), the key, its Kubernetes name, and the values `before` and `after` in the format of `/value`. The last line has `change: null` and the number of changes in `differ`. Without that line the response is incomplete. Within one response, identical secret values get the same mask.',
+    'Returns JSON Lines, sorted by key. Each line has `change` (`added`, `removed` or `changed`), the key, its Kubernetes name, and the values `before` and `after` in the format of `/value`. The last line has `change: null` and the number of changes in `differ`. Without that line the response is incomplete. Secrets, environment variables and fields with names such as `password` are masked. Within one line, identical values get the same mask.',
   role: 'reader',
   audit: READS_KEYS,
   params: snapshotParams,

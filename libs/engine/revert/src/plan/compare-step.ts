@@ -1,6 +1,5 @@
-import { type JsonObject, toManifest } from '@etcd-kloset/kubernetes';
+import { hideSecrets, type JsonObject, toManifest } from '@etcd-kloset/kubernetes';
 import { applyFieldEdits } from '../objects/field-edits.ts';
-import { hideSecrets } from '../objects/hide-secrets.ts';
 import { type Step } from './plan-step.ts';
 
 /** Returns the manifests of an object as it is, and as a step leaves it, without their secret values. */

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { formatCountWithNoun } from '@etcd-kloset/errors';
 import {
   getStringAtPath,
+  hideSecrets,
   type Json,
   type JsonObject,
   LAST_APPLIED,
@@ -13,7 +14,6 @@ import { findObject, type KubeApi, REQUESTS_AT_ONCE } from '../cluster/kube-api.
 import { type IncidentChanges, listRequiredObjects, type ObjectChange } from '../incident/object-changes.ts';
 import { applyFieldEdits, type FieldEdit, formatFieldPath, getFieldValue } from '../objects/field-edits.ts';
 import { hasManager } from '../objects/field-managers.ts';
-import { hideSecrets } from '../objects/hide-secrets.ts';
 import {
   formatContainerId,
   formatObjectName,

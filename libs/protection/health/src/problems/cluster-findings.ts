@@ -9,6 +9,7 @@ import {
 import { isDeletionConfirmedAsKeyLoss } from '@etcd-kloset/retention';
 import { formatDuration, HOUR_MS } from '@etcd-kloset/timing';
 import { findBackupProblems } from './backup-findings.ts';
+import { listTopFolders } from './top-folders.ts';
 import { findCertificateProblems } from './certificate-findings.ts';
 import {
   type ClusterEvidence,
@@ -106,7 +107,7 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
   const noun = hasObjects ? 'object' : 'key';
   const kindsText = hasObjects ? ` (${formatTruncatedList(kindCountTexts, 4)})` : '';
   const prefixesText =
-    hasObjects || prefixes.join('') === '' ? '' : ` under ${formatTruncatedList(prefixes)}`;
+    hasObjects || prefixes.join('') === '' ? '' : ` under ${formatTruncatedList(listTopFolders(prefixes))}`;
   const definitions = emptiedKinds
     .filter((kind) => kind !== 'nodes')
     .map((kind) => kind.split('/').reverse().join('.'));

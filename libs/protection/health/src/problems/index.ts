@@ -47,3 +47,4 @@ export {
 export { groupClustersByScope } from './shared-causes.ts';
 export { concernsPlatformTeam, PLATFORM_TEAM_REMEDY, toTeamProblems, toTeamTexts } from './team-problems.ts';
 export { isUndoneByWriteBack } from './undone-deletion.ts';
+export { listTopFolders } from './top-folders.ts';

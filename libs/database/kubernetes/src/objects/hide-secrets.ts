@@ -1,12 +1,8 @@
-/* Hides the values that often are passwords. The plan's table and its diff share this rule, which docs/reference/revert.md states. */
-import {
-  isObject,
-  type Json,
-  type JsonObject,
-  LAST_APPLIED,
-  maskSecrets,
-  toJson,
-} from '@etcd-kloset/kubernetes';
+/* Hides the values that often are passwords. `revert`, `diff` and `log` share this rule, which docs/reference/revert.md states. */
+import { hash } from 'node:crypto';
+import { isObject, type Json, type JsonObject, toJson } from '../json.ts';
+import { LAST_APPLIED } from './manifest.ts';
+import { maskSecrets } from './mask-secrets.ts';
 
 /** Such as `env`, `extraEnv`, `extraEnvVars` and `environment`. */
 const ENVIRONMENT_FIELD = /(?:^env|[-_]env|Env)(?:s|[-_]?[Vv]ar(?:iable)?s?|ironment(?:Variables)?)?$/;
@@ -15,16 +11,24 @@ const CREDENTIAL_FIELD = /(?:password|passphrase|token|(?:api|private|secret|acc
 /** These annotations hold a copy of the whole object as text. */
 const COPY_ANNOTATIONS = [LAST_APPLIED, 'kapp.k14s.io/original'];
 
-/**
- * Returns the objects without their secret values, at any depth. Equal values get equal replacements, so that a diff
- * still shows which of them change.
- */
+export type SecretHider = (object: JsonObject) => JsonObject;
+
+/** Applies one {@link createSecretHider} to all versions of an object. */
 export function hideSecrets(objects: readonly (JsonObject | undefined)[]): (JsonObject | undefined)[] {
+  const hide = createSecretHider();
+  return objects.map((object) => object && hide(object));
+}
+
+/**
+ * The hider returns an object without its secret values, at any depth. It gives equal values equal replacements, so that a
+ * diff still shows which of them change.
+ */
+export function createSecretHider(): SecretHider {
   const numbers = new Map<string, number>();
   const replace = (value: Json): string => {
-    const text = toJson(value);
-    if (!numbers.has(text)) numbers.set(text, numbers.size + 1);
-    return `hidden value ${numbers.get(text)!}`;
+    const digest = hash('sha256', toJson(value));
+    if (!numbers.has(digest)) numbers.set(digest, numbers.size + 1);
+    return `hidden value ${numbers.get(digest)!}`;
   };
   const hide = (json: Json, isEnvironment: boolean): Json => {
     if (Array.isArray(json)) return (json as readonly Json[]).map((item) => hide(item, isEnvironment));
@@ -42,5 +46,5 @@ export function hideSecrets(objects: readonly (JsonObject | undefined)[]): (Json
       Object.entries(maskSecrets(json)).map(([name, value]) => [name, hideField(name, value)]),
     );
   };
-  return objects.map((object) => object && (hide(object, false) as JsonObject));
+  return (object) => hide(object, false) as JsonObject;
 }

@@ -1,4 +1,4 @@
-import { type JsonObject } from '@etcd-kloset/kubernetes';
+import { type JsonObject } from '../json.ts';
 import { hideSecrets } from './hide-secrets.ts';
 
 const isHidden = (object: JsonObject): boolean => !JSON.stringify(hideSecrets([object])).includes('hunter2');
