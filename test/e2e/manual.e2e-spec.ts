@@ -194,7 +194,7 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
     await expectOnPage(
       'keys',
       'rotate',
-      'keys rotate --store /srv/backups --key-file identity.txt --overlap 7d',
+      'keys rotate --store /srv/backups --key-file identity.txt',
     );
   });
 });

@@ -29,7 +29,7 @@ type CliErrorCode =
   | 'keys.no-other-owner'
   /** The key file belongs to no owner: it gives the owners of one key epoch access to the next. */
   | 'keys.of-epoch'
-  /** A rotation would revoke owners that were not named with `--revoke`. */
+  /** Removing an owner would also lock out others, whose public keys or passphrases were not given. */
   | 'keys.left-behind'
   /** The command given in `--key-command` failed. */
   | 'keys.command-failed'

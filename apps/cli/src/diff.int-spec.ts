@@ -202,7 +202,7 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
           'After a restore, check these objects first.*\n  removed persistentvolumes/pv-1: Volume vol-1 .*\n\n',
           'KIND +NAMESPACE +ADDED +REMOVED +CHANGED\nconfigmaps +shop +0 +0 +1\n',
           '[^]*\nchanged configmaps/web -n shop\n@@ data\n[^@]*-  colour: red\n\\+  colour: blue\n',
-          '[^]*\nchanged secrets/key -n shop\n@@ data\n[^@]*-  token: masked:.*\n\\+  token: masked:.*\n$',
+          '[^]*\nchanged secrets/key -n shop\n@@ data\n[^@]*-  token: hidden value 1\n\\+  token: hidden value 2\n$',
         ].join(''),
       ),
     );
@@ -219,7 +219,7 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
   it('`diff` and `log` mask variables and passwords unless --show-secrets is given, and show that they changed', async () => {
     const put = (value: string): Promise<bigint> => {
       const spec = { env: [{ name: 'DB', value }], adminPassword: 'marked-and-unchanged' };
-      return client.put('/registry/deployments/shop/db', object('Deployment', 'db', { spec }));
+      return client.put('/registry/deployments/shop/db', JSON.stringify({ apiVersion: 'apps/v1', kind: 'Deployment', spec }));
     };
     const first = await put('marked-first');
     await put('marked-second');

@@ -123,11 +123,13 @@ describe('the keys of a store', () => {
     const words = ['keys', 'add', '--store', at('second'), '--key-file', at('classic.key')];
     const added = await program.run([...words, '--new-passphrase-file', at('safe')]);
     expect(added.stdout).toContain(` With --store-id ${id!}, any other store is rejected.`);
-    await program.runAndParseJson(['keys', 'remove', 'safe', ...words.slice(2)]);
+    const others = ['--recipient', `alice=${recipient}`, '--recipient', recipient];
+    await program.runAndParseJson(['keys', 'remove', 'safe', ...words.slice(2), ...others]);
     const listed = await program.runAndParseJson<MadeKeyFile[]>(['keys', 'list', '--store', at('second')]);
     expect(listed.map(({ label, postQuantum }) => [label, postQuantum])).toEqual([
       ['alice', true],
       ['classic', false],
+      ['epoch-2', true],
       [`recipient-${recipient.slice(-6)}`, true],
     ]);
   });
@@ -149,8 +151,12 @@ describe('the keys of a store', () => {
       code: 1,
       stderr: expect.stringMatching(/no other key file is known[\s\S]*of a remaining owner/) as string,
     });
-    const removed = await program.run(['keys', 'remove', 'alice', ...store(), ...bob]);
-    expect(removed).toMatchObject({ code: 0, stderr: expect.stringContaining('still has them') as string });
+    const remove = ['keys', 'remove', 'alice', ...store(), ...bob];
+    expect(await program.run(remove)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('again with: --new-passphrase-file FILE_OF_safe') as string,
+    });
+    expect(await program.run([...remove, '--new-passphrase-file', at('safe')])).toMatchObject({ code: 0 });
     const gone = await program.run(['snapshots', ...store(), '--key-file', at('alice.key')]);
     expect(gone).toMatchObject({
       code: 1,
@@ -159,7 +165,18 @@ describe('the keys of a store', () => {
     expect(await program.run(['keys', 'remove', 'safe', ...store()])).toMatchObject({ code: 2 });
     await program.runAndParseJson(['keys', 'remove', 'safe', ...store(), ...bob]);
     expect(await program.run(['keys', 'remove', 'bob', ...store(), ...bob])).toMatchObject({ code: 1 });
-    expect(await names()).toEqual(['bob']);
+    expect(await names()).toEqual(['bob', 'epoch-2', 'epoch-3']);
+  });
+
+  it('are not rotated when a damaged file is removed whose owner was added again', async () => {
+    const owner = ['--store', at('damaged'), '--key-file', at('fay.key')];
+    const safe = ['--passphrase-file', at('safe')];
+    await program.runAndParseJson(['init', at('damaged'), '--generate-identity', at('fay.key'), ...safe]);
+    const damaged = readdirSync(at('damaged/keys')).find((name) => name.startsWith('safe-'))!;
+    rmSync(at(`damaged/keys/${damaged}`));
+    writeFileSync(at(`damaged/keys/${damaged}`), 'damaged');
+    await program.runAndParseJson(['keys', 'add', ...owner, '--new-passphrase-file', at('safe')]);
+    expect(await program.runAndParseJson(['keys', 'remove', damaged, ...owner])).toMatchObject({ epoch: null });
   });
 
   it('do not count as a remaining owner if they belong to another store', async () => {
@@ -284,7 +301,7 @@ describe('the keys of a store', () => {
     });
 
     it('an expired maintenance key deletes nothing, and the error says why', async () => {
-      expect(await rotate(...keyFor('ann'))).toMatchObject({ code: 0 });
+      expect(await rotate(...keyFor('ann'), '--overlap', '0')).toMatchObject({ code: 0 });
       for (const words of [['forget', '--keep-last', '1'], ['prune']]) {
         const refused = await program.run([...words, ...rotated(), '--key-file', file('maintenance-1')]);
         expect([refused.code, refused.stderr]).toEqual([

@@ -1,39 +1,22 @@
-import { describeError } from '@etcd-kloset/errors';
 import {
   readEpochStartTimes,
-  requireKeyFileMatchesDigest,
   type Credential,
-  parseKeyFileEpoch,
-  type StoredKeyFile,
   type KeyFileKind,
-  readRecipientKinds,
-  KEYS_PREFIX,
-  KlosetStoreError,
-  parseKeyFileLabel,
-  type MasterBundle,
-  type NamedKeyFile,
-  unlockNewestMasterKeys,
   openStore,
-  type OwnerSecrets,
   readCredentialFile,
   readKeyFiles,
-  removeKeyFiles,
   requireNewestEpoch,
   describeRole,
   createOwnerRing,
   recordKeyChange,
 } from '@etcd-kloset/kloset';
-import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode } from '../commands/command.ts';
-import { type keysAddOptions, type keysListOptions, type keysRemoveOptions } from '../commands/keys.ts';
+import { type keysAddOptions, type keysListOptions } from '../commands/keys.ts';
+import { inspectKeyFile } from '../store/key-files.ts';
 import { formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
-import {
-  buildStoreOpeningOptions,
-  verifyStoreIdentity,
-  formatStoreIdAdvice,
-} from '../store/store-identity.ts';
-import { openMasterKeysAsOwner, readOwnerSecrets } from '../store/open-keys-from-options.ts';
+import { buildStoreOpeningOptions, formatStoreIdAdvice } from '../store/store-identity.ts';
+import { openMasterKeysAsOwner } from '../store/open-keys-from-options.ts';
 import {
   buildNotPostQuantumWarning,
   type CreatedOwner,
@@ -43,16 +26,6 @@ import {
 } from '../store/new-owners.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { UsageError } from '../usage-error.ts';
-
-export interface ListedKeyFile {
-  readonly name: string;
-  readonly label: string | undefined;
-  readonly kinds: readonly KeyFileKind[];
-  /** Set for an epoch file, which gives the owners of the previous key epoch access to this one. */
-  readonly epoch: number | undefined;
-  /** Why the file cannot be used. Undefined if it is intact. */
-  readonly unusableReason: string | undefined;
-}
 
 const KINDS: Readonly<Record<KeyFileKind, string>> = {
   passphrase: 'a passphrase',
@@ -66,9 +39,7 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
     options.store,
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
-      const expected = { storeId: options.storeId, environment, report };
-      const store = await openStore(storage, buildStoreOpeningOptions(storage, expected));
-      await verifyStoreIdentity(store, expected);
+      const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
       const keyFiles = (await readKeyFiles(storage, signal)).map(inspectKeyFile);
       const epochs = keyFiles.flatMap(({ epoch }) => (epoch === undefined ? [] : [epoch]));
       return { files: keyFiles, begun: await readEpochStartTimes(store, epochs) };
@@ -164,21 +135,6 @@ function formatEpochState(epochStartTime: string | undefined): string {
   return `intact, ${Date.parse(epochStartTime) > Date.now() ? 'from' : 'since'} ${formatTime(epochStartTime)}`;
 }
 
-export function inspectKeyFile(file: StoredKeyFile): ListedKeyFile {
-  const label = parseKeyFileLabel(file.name);
-  const epoch = parseKeyFileEpoch(file.name);
-  if (file.removalMarker !== undefined) {
-    const reappearedFileMessage = `${file.name} was removed by an owner but has reappeared, and is ignored. Remove it again`;
-    return { name: file.name, label, kinds: [], epoch, unusableReason: reappearedFileMessage };
-  }
-  try {
-    requireKeyFileMatchesDigest(file.name, file.bytes);
-    return { name: file.name, label, kinds: readRecipientKinds(file), epoch, unusableReason: undefined };
-  } catch (error) {
-    return { name: file.name, label, kinds: [], epoch, unusableReason: describeError(error) };
-  }
-}
-
 export const keysAdd: Action<typeof keysAddOptions> = async ({
   options,
   sourceOf,
@@ -244,120 +200,3 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
   );
 };
 
-const REMOVAL_WARNING =
-  'this does not change the master keys: anyone who opened or copied that key file earlier still has them';
-
-export const keysRemove: Action<typeof keysRemoveOptions> = async ({
-  options,
-  arguments: positional,
-  sourceOf,
-  environment,
-  report,
-  signal,
-}) => {
-  const [keyFileNameOrLabel] = positional as [string];
-  return withStorage<ExitCode>(
-    options.store,
-    { report, signal, retryTimeoutMs: options.retryTimeout },
-    async (storage) => {
-      const { storeId } = options;
-      const store = await openStore(
-        storage,
-        buildStoreOpeningOptions(storage, { storeId, environment, report }),
-      );
-      await verifyStoreIdentity(store, { storeId, environment });
-      const keyFileContents = await readKeyFiles(storage, signal);
-      const inspectedKeyFiles = keyFileContents.map(inspectKeyFile);
-      const keyFileToRemove = findKeyFile(inspectedKeyFiles, keyFileNameOrLabel);
-      rejectEpochKeyFile(keyFileToRemove.name);
-      if (
-        !inspectedKeyFiles.some(
-          (otherFile) => otherFile !== keyFileToRemove && otherFile.unusableReason === undefined,
-        )
-      ) {
-        throw new CliError(
-          'keys.last',
-          `${keyFileToRemove.name} is the last key file that can be used; without it, no backup could be restored.`,
-          { advice: 'Add another owner first, with `etcd-kloset keys add`.' },
-        );
-      }
-      const masterKeys = await openWithRemainingOwner(
-        keyFileToRemove.name,
-        keyFileContents.filter(
-          ({ name, removalMarker }) => name !== keyFileToRemove.name && removalMarker === undefined,
-        ),
-        await readOwnerSecrets({ given: options, sourceOf, report }),
-        store.id,
-      );
-      const removalWarnings = await removeKeyFiles(store, masterKeys, [keyFileToRemove.name], { signal });
-      removalWarnings.forEach(report.warn);
-      await recordKeyChange(
-        store,
-        createOwnerRing(masterKeys),
-        { detail: `removed the key file ${keyFileToRemove.name}` },
-        report,
-      );
-      report.warn(REMOVAL_WARNING);
-      report.done(
-        { removed: keyFileToRemove.name, note: REMOVAL_WARNING },
-        () => `removed ${keyFileToRemove.name}`,
-      );
-      return 0;
-    },
-  );
-};
-
-/**
- * Opens the master keys with a key file other than the one being removed, to prove that an owner remains. An
- * intact key file is not enough: it may belong to another store, left by a failed `init` or planted there.
- */
-async function openWithRemainingOwner(
-  keyFileNameToRemove: string,
-  remainingFiles: readonly NamedKeyFile[],
-  secrets: OwnerSecrets,
-  storeId: string,
-): Promise<MasterBundle> {
-  try {
-    return await unlockNewestMasterKeys(remainingFiles, secrets, storeId);
-  } catch (error) {
-    if (!(error instanceof KlosetStoreError)) throw error;
-    throw new CliError(
-      'keys.no-other-owner',
-      `${keyFileNameToRemove} was not removed, because no other key file is known to open this store: ${error.message}`,
-      {
-        advice: 'Give the identity or passphrase of a remaining owner, with --key-file or --passphrase-file.',
-        cause: error,
-      },
-    );
-  }
-}
-
-/** @throws CliError `keys.of-epoch` */
-function rejectEpochKeyFile(name: string): void {
-  const epoch = parseKeyFileEpoch(name);
-  if (epoch === undefined) return;
-  throw new CliError(
-    'keys.of-epoch',
-    `${name} does not belong to an owner: the owners need it to decrypt the backups of key epoch ${epoch}.`,
-    {
-      advice: 'Keep this file. To revoke an owner, use `etcd-kloset keys rotate --revoke`.',
-    },
-  );
-}
-
-/** @throws CliError `keys.not-found`, `keys.ambiguous` */
-export function findKeyFile(files: readonly ListedKeyFile[], reference: string): ListedKeyFile {
-  const requestedName = reference.startsWith(KEYS_PREFIX) ? reference.slice(KEYS_PREFIX.length) : reference;
-  const exactMatches = files.filter(({ name, label }) => name === requestedName || label === requestedName);
-  const matches =
-    exactMatches.length > 0 ? exactMatches : files.filter(({ name }) => name.startsWith(requestedName));
-  const [keyFile, ...otherMatches] = matches;
-  if (keyFile !== undefined && otherMatches.length === 0) return keyFile;
-  throw new CliError(
-    keyFile === undefined ? 'keys.not-found' : 'keys.ambiguous',
-    keyFile === undefined
-      ? `No key file of the store begins with ${JSON.stringify(requestedName)}.`
-      : `${JSON.stringify(requestedName)} could be any of ${matches.map(({ name }) => name).join(', ')}.`,
-    { advice: 'See `etcd-kloset keys list` for their names.' },
-  );
-}

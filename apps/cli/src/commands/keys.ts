@@ -6,7 +6,7 @@ import {
   storeOption,
 } from '../options/shared-options.ts';
 import { flagOption, listOption, asRequired, valueOption } from '../options/option.ts';
-import { parseClusterName, duration } from '../options/value-parsers.ts';
+import { parseClusterName, parseDurationOrZero } from '../options/value-parsers.ts';
 import { defineCommand } from './command.ts';
 
 export const keysListOptions = {
@@ -84,14 +84,27 @@ export const keysAdd = defineCommand({
   load: async () => (await import('../actions/keys.ts')).keysAdd,
 });
 
-export const keysRemoveOptions = { ...storeOption, ...ownerKeyOptions, ...outputOptions } as const;
+const overlap = valueOption(
+  'TIME',
+  'how long the old writer and maintenance keys stay valid; give 0 if a key was stolen (default: 7d)',
+  parseDurationOrZero,
+);
+
+export const keysRemoveOptions = {
+  ...storeOption,
+  overlap,
+  recipient: { ...newOwnerOptions.recipient, about: 'the public key of another owner who stays' },
+  newPassphraseFile: { ...newOwnerOptions.newPassphraseFile, about: 'the passphrase of another owner who stays' },
+  ...ownerKeyOptions,
+  ...outputOptions,
+} as const;
 
 export const keysRemove = defineCommand({
   name: 'keys remove',
-  about: "remove an owner's key file from the store",
-  details: `Needs the key of another owner, so that the store always keeps at least one. The removed owner
-may still have the master keys or a copy of the key file. To revoke access to future backups, use \`keys
-rotate --revoke\`.`,
+  about: 'remove an owner, and rotate the keys to protect later backups',
+  details: `Needs the key of another owner, so that the store always keeps at least one. The remaining owners get new key
+files, so give the public key or the passphrase of each except yourself. Then renew the writer and maintenance keys, as
+after \`keys rotate\`. The removed owner can decrypt the backups that are made with an old writer key.`,
   arguments: [
     { name: 'KEYFILE', about: 'the name that `keys list` shows, or a prefix of it', completes: 'nothing' },
   ],
@@ -101,17 +114,17 @@ rotate --revoke\`.`,
       what: 'after an owner has left',
       line: 'keys remove carol --store /srv/backups/etcd --key-file me.key',
     },
+    {
+      what: 'bob stays too',
+      line: 'keys remove carol --store /srv/backups/etcd --key-file me.key --recipient bob=age1pq1…',
+    },
   ],
-  load: async () => (await import('../actions/keys.ts')).keysRemove,
+  load: async () => (await import('../actions/keys-remove.ts')).keysRemove,
 });
 
 export const keysRotateOptions = {
   ...storeOption,
-  overlap: valueOption(
-    'TIME',
-    'how long the old writer and maintenance keys stay valid, such as 12h or 7d (default: they expire immediately)',
-    duration,
-  ),
+  overlap,
   revoke: listOption(
     'KEYFILE',
     "revoke this owner's access; you must also list every other owner who keeps access, except yourself",
@@ -126,23 +139,23 @@ export const keysRotateOptions = {
 export const keysRotate = defineCommand({
   name: 'keys rotate',
   about: 'replace the keys of the store, and invalidate the old writer and maintenance keys',
-  details: `After a rotation, backups need new writer keys, and the first backup of each cluster stores all
-its data again. Owners decrypt old and new backups with their existing keys. A revoked owner cannot read new
-backups, but can still read older ones if they can get a copy of them.`,
+  details: `Renew the writer and maintenance keys before the overlap ends. The first backup with a new key stores all
+of the cluster's data again. Owners decrypt old and new backups with their existing keys. A revoked owner cannot read the
+backups of the new keys, but can still read older ones if they can get a copy of them.`,
   arguments: [],
   options: keysRotateOptions,
   examples: [
     {
       what: 'after a writer key was stolen',
-      line: 'keys rotate --store /srv/backups/etcd --key-file me.key',
+      line: 'keys rotate --store /srv/backups/etcd --key-file me.key --overlap 0',
     },
     {
       what: 'allow a week to distribute the new writer keys',
-      line: 'keys rotate --store /srv/backups/etcd --key-file me.key --overlap 7d',
+      line: 'keys rotate --store /srv/backups/etcd --key-file me.key',
     },
     {
-      what: 'after an owner left; bob stays',
-      line: 'keys rotate --store /srv/backups/etcd --key-file me.key --revoke carol --recipient bob=age1pq1…',
+      what: 'after carol\'s key was stolen; bob stays',
+      line: 'keys rotate --store /srv/backups/etcd --key-file me.key --overlap 0 --revoke carol --recipient bob=age1pq1…',
     },
   ],
   load: async () => (await import('../actions/keys-rotate.ts')).keysRotate,

@@ -311,7 +311,10 @@ await describeWith(requireEtcd('3.5'), 'copy', () => {
     await done('snapshots', '--store', to, '--key-file', at('carol.key'));
     await done('keys', 'remove', 'carol', '--store', at('from'), ...owner());
     const { keyFiles, stderr } = await copied(to, '--latest', '1');
-    expect(keyFiles).toEqual({ carried: [], onlyThere: carried });
+    expect(keyFiles).toEqual({
+      carried: [expect.stringMatching(/^epoch-2-/), expect.stringMatching(/^me-/)],
+      onlyThere: [...carried, expect.stringMatching(/^me-/)],
+    });
     expect(stderr).toMatch(/only .* has the key file carol-.*keys remove carol-/);
   });
 

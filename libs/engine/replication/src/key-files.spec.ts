@@ -99,6 +99,11 @@ describe('copying key files', () => {
     expect(await stores.to.storage.stat(epochAnnouncementName(2))).toBeDefined();
   });
 
+  it('refuses a target whose keys were rotated separately', async () => {
+    for (const store of [stores.from, stores.to]) await rotateKeys(store, stores.test.bundle);
+    await expect(copyKeyFiles(stores.from, stores.to)).rejects.toMatchObject({ code: 'copy.other-keys' });
+  });
+
   it('copies the announcement of an epoch whose key file the target already has', async () => {
     await rotateKeys(stores.from, stores.test.bundle);
     await copyKeyFiles(stores.from, stores.to);

@@ -52,6 +52,7 @@ export async function copyKeyFiles(
       scope === 'all' || parseKeyFileEpoch(name) !== undefined;
     const targetNames = (await listKeyFileNames(target.storage)).filter(isKeyFileInScope);
     const sourceNames = (await listKeyFileNames(source.storage)).filter(isKeyFileInScope);
+    await requireSameRotations(source, target, sourceNames, targetNames);
     const copiedNames: string[] = [];
     const corruptFileMessages: string[] = [];
     const namesInEitherStore = [...sourceNames, ...targetNames];
@@ -80,6 +81,36 @@ export async function copyKeyFiles(
     };
   } catch (error) {
     throw preferAbortReason(error, signal);
+  }
+}
+
+/**
+ * Two stores that were rotated separately have different keys for the same epoch, so the target could not decrypt the copies.
+ *
+ * @throws SnapshotOperationError `copy.other-keys`
+ */
+async function requireSameRotations(
+  from: Store,
+  to: Store,
+  sourceNames: readonly string[],
+  targetNames: readonly string[],
+): Promise<void> {
+  const listOwnEpochs = (names: readonly string[], others: readonly string[]): number[] =>
+    names.filter((name) => !others.includes(name)).flatMap((name) => parseKeyFileEpoch(name) ?? []);
+  const targetEpochs = listOwnEpochs(targetNames, sourceNames);
+  for (const epoch of listOwnEpochs(sourceNames, targetNames).filter((each) => targetEpochs.includes(each))) {
+    // A rotation that was interrupted leaves a key file without an announcement.
+    const name = epochAnnouncementName(epoch);
+    if ((await from.storage.stat(name)) === undefined || (await to.storage.stat(name)) === undefined) continue;
+    const announcement = await readUnverifiedObject(from, name, MAX_KEY_FILE_BYTES);
+    if (announcement.equals(await readUnverifiedObject(to, name, MAX_KEY_FILE_BYTES))) continue;
+    throw new SnapshotOperationError(
+      'copy.other-keys',
+      `the keys of ${from.storage.url} and ${to.storage.url} were rotated separately, so the target could not decrypt the backups of key epoch ${epoch}`,
+      {
+        advice: `Copy to a new store (etcd-kloset init NEW --copy-keys-from ${from.storage.url}). The old target keeps the backups that it has.`,
+      },
+    );
   }
 }
 

@@ -372,7 +372,7 @@ describe('a heartbeat', () => {
 
   it('names only the first folder of deleted keys, as every other channel does', async () => {
     const deleted = { hasObjects: false, prefixes: ['/sessions/TOKEN/a/', '/sessions/TOKEN/b/', 'jobs/TOKEN/'] };
-    await notify(0, [{ ...deletion, deleted }], [BEAT, HOOK]);
+    await notify(0, [{ ...deletion, deleted }], [BEAT, SLACK]);
     expect(received).toHaveLength(2);
     for (const { body } of received) {
       expect(body).toContain('write-back latest /sessions/ jobs/ --revision 7');

@@ -1070,7 +1070,7 @@ export interface paths {
     };
     /**
      * Compare a snapshot with another snapshot or an earlier revision
-     * @description Returns JSON Lines, sorted by key. Each line has `change` (`added`, `removed` or `changed`), the key, its Kubernetes name, and the values `before` and `after` in the format of `/value`. The last line has `change: null` and the number of changes in `differ`. Without that line the response is incomplete. Within one response, identical secret values get the same mask.
+     * @description Returns JSON Lines, sorted by key. Each line has `change` (`added`, `removed` or `changed`), the key, its Kubernetes name, and the values `before` and `after` in the format of `/value`. The last line has `change: null` and the number of changes in `differ`. Without that line the response is incomplete. Secrets, environment variables and fields with names such as `password` are masked. Within one line, identical values get the same mask.
      *
      *     Needs the role `reader`.
      */
@@ -3836,7 +3836,7 @@ export interface components {
         lastRevision?: number;
         /** @description The namespaces that lost objects, the most affected one first. */
         namespaces?: string[];
-        /** @description Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys. */
+        /** @description Prefixes that cover the deleted keys outside Kubernetes. An event names only their first folder. An empty one stands for all keys. */
         prefixes?: string[];
         /** @description The last revision before the deletion. */
         revisionBefore: number;
@@ -3895,7 +3895,7 @@ export interface components {
         lastRevision?: number;
         /** @description The namespaces that lost objects, the most affected one first. */
         namespaces?: string[];
-        /** @description Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys. */
+        /** @description Prefixes that cover the deleted keys outside Kubernetes. An event names only their first folder. An empty one stands for all keys. */
         prefixes?: string[];
         /** @description The last revision before the deletion. */
         revisionBefore: number;
@@ -6672,7 +6672,7 @@ export interface components {
       lastRevision?: number;
       /** @description The namespaces that lost objects, the most affected one first. */
       namespaces?: string[];
-      /** @description Prefixes that cover the deleted keys outside Kubernetes. An empty one stands for all keys. */
+      /** @description Prefixes that cover the deleted keys outside Kubernetes. An event names only their first folder. An empty one stands for all keys. */
       prefixes?: string[];
       /** @description The last revision before the deletion. */
       revisionBefore: number;

@@ -174,8 +174,8 @@ export interface CommandOptions {
     & Lists<'recipient' | 'newPassphraseFile' | 'generateIdentity' | 'keyFile' | 'passphraseFile'>;
   'keys remove':
     & Flags<'json' | 'quiet'>
-    & Values<'store' | 'retryTimeout' | 'keyCommand' | 'storeId'>
-    & Lists<'keyFile' | 'passphraseFile'>;
+    & Values<'store' | 'retryTimeout' | 'overlap' | 'keyCommand' | 'storeId'>
+    & Lists<'recipient' | 'newPassphraseFile' | 'keyFile' | 'passphraseFile'>;
   'keys rotate':
     & Flags<'classic' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'overlap' | 'keyCommand' | 'storeId'>

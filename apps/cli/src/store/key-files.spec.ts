@@ -1,10 +1,11 @@
-import { findKeyFile, type ListedKeyFile } from './keys.ts';
+import { findKeyFile, type ListedKeyFile } from './key-files.ts';
 
 const named = (label: string, digits: string): ListedKeyFile => ({
   name: `${label}-${digits}.age`,
   label,
   kinds: ['hybrid'],
   epoch: undefined,
+  isRemoved: false,
   unusableReason: undefined,
 });
 
