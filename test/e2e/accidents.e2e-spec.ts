@@ -37,7 +37,16 @@ await describeWith(requireEtcd(), 'a folder store', () => {
   }
 
   async function rotateKeys(store: string): Promise<void> {
-    const words = ['keys', 'rotate', '--overlap', '0', '--store', store, '--key-file', prod.store.identityFile];
+    const words = [
+      'keys',
+      'rotate',
+      '--overlap',
+      '0',
+      '--store',
+      store,
+      '--key-file',
+      prod.store.identityFile,
+    ];
     expect(await startCommand(words).result).toMatchObject({ code: 0 });
   }
 

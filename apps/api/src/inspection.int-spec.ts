@@ -519,7 +519,9 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
     const query = `before=${await store.backUp('prod', etcd.endpoints)}&prefix=${key}`;
     await etcd.etcdctl(['del', key]);
     const withValue = (value: string) => ({ object: { env: [{ name: 'DB', value }] } });
-    expect((await diff(query))[0]).toMatchObject({ before: { masked: true, ...withValue('hidden value 1') } });
+    expect((await diff(query))[0]).toMatchObject({
+      before: { masked: true, ...withValue('hidden value 1') },
+    });
     expect(JSON.stringify(await diff(`${query}&as=yaml`))).toContain('value: hidden value 1');
     expect((await diff(`${query}&showSecrets=true`, 'secrets-reader'))[0]).toMatchObject({
       before: { masked: false, ...withValue('marked') },

@@ -219,7 +219,10 @@ await describeWith(requireEtcd(), 'diff', (tools) => {
   it('`diff` and `log` mask variables and passwords unless --show-secrets is given, and show that they changed', async () => {
     const put = (value: string): Promise<bigint> => {
       const spec = { env: [{ name: 'DB', value }], adminPassword: 'marked-and-unchanged' };
-      return client.put('/registry/deployments/shop/db', JSON.stringify({ apiVersion: 'apps/v1', kind: 'Deployment', spec }));
+      return client.put(
+        '/registry/deployments/shop/db',
+        JSON.stringify({ apiVersion: 'apps/v1', kind: 'Deployment', spec }),
+      );
     };
     const first = await put('marked-first');
     await put('marked-second');

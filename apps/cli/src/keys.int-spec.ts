@@ -176,7 +176,9 @@ describe('the keys of a store', () => {
     rmSync(at(`damaged/keys/${damaged}`));
     writeFileSync(at(`damaged/keys/${damaged}`), 'damaged');
     await program.runAndParseJson(['keys', 'add', ...owner, '--new-passphrase-file', at('safe')]);
-    expect(await program.runAndParseJson(['keys', 'remove', damaged, ...owner])).toMatchObject({ epoch: null });
+    expect(await program.runAndParseJson(['keys', 'remove', damaged, ...owner])).toMatchObject({
+      epoch: null,
+    });
   });
 
   it('do not count as a remaining owner if they belong to another store', async () => {

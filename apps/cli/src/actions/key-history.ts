@@ -31,7 +31,12 @@ import { findAmbiguousLatestWarning } from '@etcd-kloset/restore';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { PARTIAL_SUCCESS } from '../commands/exit-codes.ts';
 import { type logOptions } from '../commands/key-history.ts';
-import { diffValueLines, chooseDiffLineStyle, chooseSecretHider, toValueDocument } from '../output/value-diff.ts';
+import {
+  diffValueLines,
+  chooseDiffLineStyle,
+  chooseSecretHider,
+  toValueDocument,
+} from '../output/value-diff.ts';
 import { formatCount, formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatShellCommand } from '../output/shell-command.ts';
 import { TextBuffer } from '../output/text-buffer.ts';

@@ -1,6 +1,15 @@
 import {
-  createOwnerRing, KlosetStoreError, type MasterBundle, type NamedKeyFile, openStore, type OwnerSecrets, parseKeyFileEpoch,
-  readKeyFiles, recordKeyChange, removeKeyFiles, unlockNewestMasterKeys,
+  createOwnerRing,
+  KlosetStoreError,
+  type MasterBundle,
+  type NamedKeyFile,
+  openStore,
+  type OwnerSecrets,
+  parseKeyFileEpoch,
+  readKeyFiles,
+  recordKeyChange,
+  removeKeyFiles,
+  unlockNewestMasterKeys,
 } from '@etcd-kloset/kloset';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode } from '../commands/command.ts';
@@ -16,7 +25,12 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async (invocation) =
   const { options, sourceOf, environment, report, signal } = invocation;
   const [keyFileNameOrLabel] = invocation.arguments as [string];
   const newOwners = await parseAndValidateNewOwners(
-    { recipient: options.recipient, passphraseFiles: options.newPassphraseFile, generateIdentity: [], classic: false },
+    {
+      recipient: options.recipient,
+      passphraseFiles: options.newPassphraseFile,
+      generateIdentity: [],
+      classic: false,
+    },
     report,
   );
   return withStorage<ExitCode>(
@@ -24,7 +38,10 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async (invocation) =
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
       const { storeId } = options;
-      const store = await openStore(storage, buildStoreOpeningOptions(storage, { storeId, environment, report }));
+      const store = await openStore(
+        storage,
+        buildStoreOpeningOptions(storage, { storeId, environment, report }),
+      );
       await verifyStoreIdentity(store, { storeId, environment });
       const storedFiles = await readKeyFiles(storage, signal);
       const files = storedFiles.map(inspectKeyFile);
@@ -57,7 +74,12 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async (invocation) =
         return rotation.exitCode;
       }
       (await removeKeyFiles(store, masterKeys, [name], { signal })).forEach(report.warn);
-      await recordKeyChange(store, createOwnerRing(masterKeys), { detail: `removed the key file ${name}` }, report);
+      await recordKeyChange(
+        store,
+        createOwnerRing(masterKeys),
+        { detail: `removed the key file ${name}` },
+        report,
+      );
       report.done({ removed: name, epoch: null, begins: null, note }, () => `removed ${name}\n${note}`);
       return 0;
     },
@@ -65,7 +87,10 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async (invocation) =
 };
 
 /** Says why deleting a key file ends no owner's access, and so needs no rotation. Undefined for every other file. */
-function explainLeftover(file: ListedKeyFile, otherUsableFiles: readonly ListedKeyFile[]): string | undefined {
+function explainLeftover(
+  file: ListedKeyFile,
+  otherUsableFiles: readonly ListedKeyFile[],
+): string | undefined {
   if (file.isRemoved) return 'The keys were not rotated, because an owner has removed this file before.';
   return file.unusableReason !== undefined && otherUsableFiles.some(({ label }) => label === file.label)
     ? 'The keys were not rotated, because this file was damaged, and its owner has an intact one.'
@@ -109,4 +134,3 @@ function rejectEpochKeyFile(name: string): void {
     },
   );
 }
-

@@ -1,5 +1,15 @@
 import { describeError } from '@etcd-kloset/errors';
-import { createOwnerRing, openStore, type OwnerSecrets, parseKeyFileEpoch, readKeyFiles, recordKeyChange, removeKeyFiles, rotateKeys, type Store } from '@etcd-kloset/kloset';
+import {
+  createOwnerRing,
+  openStore,
+  type OwnerSecrets,
+  parseKeyFileEpoch,
+  readKeyFiles,
+  recordKeyChange,
+  removeKeyFiles,
+  rotateKeys,
+  type Store,
+} from '@etcd-kloset/kloset';
 import { DAY_MS } from '@etcd-kloset/timing';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type keysRemoveOptions, type keysRotateOptions } from '../commands/keys.ts';
@@ -38,7 +48,9 @@ export const keysRotate: Action<typeof keysRotateOptions> = async (invocation) =
       const secrets = await readOwnerSecrets({ given: options, sourceOf, report });
       const rotation = await rotateAndRevoke(store, invocation, { secrets, revoke, newOwners });
       const { epoch, begins, revokedKeyFileNames } = rotation;
-      report.done({ store: store.id, epoch, begins, shutOut: revokedKeyFileNames }, () => describeRotation(rotation));
+      report.done({ store: store.id, epoch, begins, shutOut: revokedKeyFileNames }, () =>
+        describeRotation(rotation),
+      );
       return rotation.exitCode;
     },
   );
@@ -74,41 +86,39 @@ export async function rotateAndRevoke(
     revoke.length === 0
       ? undefined
       : await planRemainingOwners({ files: previousKeyFiles, shutOut: revoke, given: newOwners, secrets });
-      const notPostQuantumWarning = buildNotPostQuantumWarning(
-        remainingOwnersPlan?.nonPostQuantumOwners ?? [],
-      );
-      if (notPostQuantumWarning !== undefined) report.warn(notPostQuantumWarning);
-      const overlapMs = options.overlap ?? DEFAULT_OVERLAP_MS;
-      const rotatedMasterKeys = await rotateKeys(store, masterKeys, {
-        overlapMs,
-        signal,
-        createRemainingKeyFiles:
-          remainingOwnersPlan &&
-          ((rotated) =>
-            Promise.all(
-              remainingOwnersPlan.owners.map((owner) =>
-                owner.createKeyFile(rotated, (file) => {
-                  report.note(`wrote the identity file ${file}`);
-                }),
-              ),
-            )),
-      });
-      const previousKeyFileNames = previousKeyFiles.map(({ name }) => name);
-      let exitCode: ExitCode = 0;
-      try {
-        if (previousKeyFileNames.length > 0)
-          (await removeKeyFiles(store, rotatedMasterKeys, previousKeyFileNames, { signal })).forEach(
-            report.warn,
-          );
-      } catch (error) {
-        exitCode = 1;
-        report.warn(
-          `An old key file could not be removed, and still opens the older backups: ${describeError(error)}`,
-        );
-      }
+  const notPostQuantumWarning = buildNotPostQuantumWarning(remainingOwnersPlan?.nonPostQuantumOwners ?? []);
+  if (notPostQuantumWarning !== undefined) report.warn(notPostQuantumWarning);
+  const overlapMs = options.overlap ?? DEFAULT_OVERLAP_MS;
+  const rotatedMasterKeys = await rotateKeys(store, masterKeys, {
+    overlapMs,
+    signal,
+    createRemainingKeyFiles:
+      remainingOwnersPlan &&
+      ((rotated) =>
+        Promise.all(
+          remainingOwnersPlan.owners.map((owner) =>
+            owner.createKeyFile(rotated, (file) => {
+              report.note(`wrote the identity file ${file}`);
+            }),
+          ),
+        )),
+  });
+  const previousKeyFileNames = previousKeyFiles.map(({ name }) => name);
+  let exitCode: ExitCode = 0;
+  try {
+    if (previousKeyFileNames.length > 0)
+      (await removeKeyFiles(store, rotatedMasterKeys, previousKeyFileNames, { signal })).forEach(report.warn);
+  } catch (error) {
+    exitCode = 1;
+    report.warn(
+      `An old key file could not be removed, and still opens the older backups: ${describeError(error)}`,
+    );
+  }
   const { epoch, created: begins } = rotatedMasterKeys.epochs.at(-1)!;
   const revokedKeyFileNames = remainingOwnersPlan?.revokedKeyFileNames ?? [];
-  const detail = [`rotated to epoch ${epoch}`, ...revokedKeyFileNames.map((name) => `revoked ${name}`)].join(', ');
+  const detail = [`rotated to epoch ${epoch}`, ...revokedKeyFileNames.map((name) => `revoked ${name}`)].join(
+    ', ',
+  );
   await recordKeyChange(store, createOwnerRing(rotatedMasterKeys), { detail }, report);
   return { epoch, begins, hasOverlap: overlapMs > 0, revokedKeyFileNames, exitCode };
 }

@@ -199,4 +199,3 @@ export const keysAdd: Action<typeof keysAddOptions> = async ({
     },
   );
 };
-

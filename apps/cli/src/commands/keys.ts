@@ -94,7 +94,10 @@ export const keysRemoveOptions = {
   ...storeOption,
   overlap,
   recipient: { ...newOwnerOptions.recipient, about: 'the public key of another owner who stays' },
-  newPassphraseFile: { ...newOwnerOptions.newPassphraseFile, about: 'the passphrase of another owner who stays' },
+  newPassphraseFile: {
+    ...newOwnerOptions.newPassphraseFile,
+    about: 'the passphrase of another owner who stays',
+  },
   ...ownerKeyOptions,
   ...outputOptions,
 } as const;
@@ -154,7 +157,7 @@ backups of the new keys, but can still read older ones if they can get a copy of
       line: 'keys rotate --store /srv/backups/etcd --key-file me.key',
     },
     {
-      what: 'after carol\'s key was stolen; bob stays',
+      what: "after carol's key was stolen; bob stays",
       line: 'keys rotate --store /srv/backups/etcd --key-file me.key --overlap 0 --revoke carol --recipient bob=age1pq1…',
     },
   ],

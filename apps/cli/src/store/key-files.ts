@@ -1,6 +1,14 @@
 /* Describes the key files of a store, and finds the one that a user has named. */
 import { describeError } from '@etcd-kloset/errors';
-import { type KeyFileKind, KEYS_PREFIX, parseKeyFileEpoch, parseKeyFileLabel, readRecipientKinds, requireKeyFileMatchesDigest, type StoredKeyFile } from '@etcd-kloset/kloset';
+import {
+  type KeyFileKind,
+  KEYS_PREFIX,
+  parseKeyFileEpoch,
+  parseKeyFileLabel,
+  readRecipientKinds,
+  requireKeyFileMatchesDigest,
+  type StoredKeyFile,
+} from '@etcd-kloset/kloset';
 import { CliError } from '../cli-error.ts';
 
 export interface ListedKeyFile {

@@ -1,4 +1,18 @@
-import { decryptMasterKeys, deriveRecipient, encryptMasterKeys, KEY_FOLDER, type KeyFile, type KeyFileFor, keyFileName, KlosetStoreError, type MasterBundle, type NamedKeyFile, type OwnerSecrets, parseKeyFileLabel, type StoredKeyFile } from '@etcd-kloset/kloset';
+import {
+  decryptMasterKeys,
+  deriveRecipient,
+  encryptMasterKeys,
+  KEY_FOLDER,
+  type KeyFile,
+  type KeyFileFor,
+  keyFileName,
+  KlosetStoreError,
+  type MasterBundle,
+  type NamedKeyFile,
+  type OwnerSecrets,
+  parseKeyFileLabel,
+  type StoredKeyFile,
+} from '@etcd-kloset/kloset';
 import { CliError } from '../cli-error.ts';
 import { findKeyFile, inspectKeyFile, type ListedKeyFile } from './key-files.ts';
 import { type buildNotPostQuantumWarning, createOwnerKeyFile, type NewOwner } from './new-owners.ts';
@@ -66,7 +80,9 @@ export async function planRemainingOwners({
   }
   if (leftBehindFiles.length > 0) {
     const missingOptions = leftBehindFiles.map(({ label, kinds }) =>
-      kinds.includes('passphrase') ? `--new-passphrase-file FILE_OF_${label!}` : `--recipient ${label!}=PUBLIC_KEY`,
+      kinds.includes('passphrase')
+        ? `--new-passphrase-file FILE_OF_${label!}`
+        : `--recipient ${label!}=PUBLIC_KEY`,
     );
     throw new CliError(
       'keys.left-behind',

@@ -129,7 +129,10 @@ for (const version of testedEtcdVersions()) {
           done
         done
         cd / && ${tools.etcdctl} get --print-value-only /k/8`;
-      const result = await runDrill(verifiedSnapshot.id, { temporaryFolder: getParent(), probe: { command } });
+      const result = await runDrill(verifiedSnapshot.id, {
+        temporaryFolder: getParent(),
+        probe: { command },
+      });
       expect(result).toMatchObject({ passed: true });
       expect(readFileSync(looked, 'utf8')).toBe('700\netcd\nvalue 28\n');
     });

@@ -97,9 +97,13 @@ interface Running {
   readonly readStderr: () => string;
 }
 
-function spawnEtcd(
-  { program: etcdBinaryPath, dataDir, name, databaseBytes, workspace }: ThrowawayOptions,
-): Running {
+function spawnEtcd({
+  program: etcdBinaryPath,
+  dataDir,
+  name,
+  databaseBytes,
+  workspace,
+}: ThrowawayOptions): Running {
   const clientUrl = `unix://${CLIENT_SOCKET}`;
   const placeholderPeerUrl = 'http://127.0.0.1:0';
   const child = spawn(
@@ -150,7 +154,11 @@ function buildErrorIfEtcdExited(
     : etcdFailedError(`${etcdBinaryPath} ${exitReason} on the restored data`, extractLastError(readStderr()));
 }
 
-async function waitUntilServing(running: Running, endpoint: string, options: ThrowawayOptions): Promise<EtcdReader> {
+async function waitUntilServing(
+  running: Running,
+  endpoint: string,
+  options: ThrowawayOptions,
+): Promise<EtcdReader> {
   const { program: etcdBinaryPath, name, signal } = options;
   let lastError: EtcdError;
   const throwStartError = (): never => {

@@ -101,7 +101,8 @@ async function requireSameRotations(
   for (const epoch of listOwnEpochs(sourceNames, targetNames).filter((each) => targetEpochs.includes(each))) {
     // A rotation that was interrupted leaves a key file without an announcement.
     const name = epochAnnouncementName(epoch);
-    if ((await from.storage.stat(name)) === undefined || (await to.storage.stat(name)) === undefined) continue;
+    if ((await from.storage.stat(name)) === undefined || (await to.storage.stat(name)) === undefined)
+      continue;
     const announcement = await readUnverifiedObject(from, name, MAX_KEY_FILE_BYTES);
     if (announcement.equals(await readUnverifiedObject(to, name, MAX_KEY_FILE_BYTES))) continue;
     throw new SnapshotOperationError(

@@ -63,7 +63,10 @@ export function selectChannelProblems(
 }
 
 export function adviseOn(problem: Problem, { findAccess }: Situation): ReturnType<typeof formatAdvice> {
-  const deleted = problem.deleted && { ...problem.deleted, prefixes: listTopFolders(problem.deleted.prefixes) };
+  const deleted = problem.deleted && {
+    ...problem.deleted,
+    prefixes: listTopFolders(problem.deleted.prefixes),
+  };
   return formatAdvice({ ...problem, deleted }, findAccess?.(problem) ?? { store: problem.store });
 }
 

@@ -371,7 +371,10 @@ describe('a heartbeat', () => {
     (await notify(second, problems, [BEAT])).map((line) => line.split(' ')[0]!);
 
   it('names only the first folder of deleted keys, as every other channel does', async () => {
-    const deleted = { hasObjects: false, prefixes: ['/sessions/TOKEN/a/', '/sessions/TOKEN/b/', 'jobs/TOKEN/'] };
+    const deleted = {
+      hasObjects: false,
+      prefixes: ['/sessions/TOKEN/a/', '/sessions/TOKEN/b/', 'jobs/TOKEN/'],
+    };
     await notify(0, [{ ...deletion, deleted }], [BEAT, SLACK]);
     expect(received).toHaveLength(2);
     for (const { body } of received) {

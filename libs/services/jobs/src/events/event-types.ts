@@ -97,7 +97,8 @@ export const massDeletionSchema = z.object({
       'The kinds that lost all their objects: `nodes`, or custom resources whose definition was deleted.',
   }),
   prefixes: z.array(z.string()).optional().meta({
-    description: 'Prefixes that cover the deleted keys outside Kubernetes. An event names only their first folder. An empty one stands for all keys.',
+    description:
+      'Prefixes that cover the deleted keys outside Kubernetes. An event names only their first folder. An empty one stands for all keys.',
   }),
   isOnlyNamespaces: z
     .boolean()
