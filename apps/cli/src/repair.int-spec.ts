@@ -153,7 +153,11 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     lose('chunks', SHARED_ROWS);
     expect((await program.run(['repair', ...owner, '--yes'])).code).toBe(5);
     await program.runAndParseJson(['init', at('other'), '--copy-keys-from', at('store')]);
-    await program.runAndParseJson(['copy', '--from', at('store'), '--to', at('other')]);
+    const copy = () => program.run(['copy', '--from', at('store'), '--to', at('other'), '--json']);
+    expect(await copy()).toMatchObject({
+      code: 5,
+      stderr: expect.stringContaining('is incomplete in the source') as string,
+    });
     const [here, there] = await Promise.all(
       [at('store'), at('other')].map((store) =>
         program.runAndParseJson<CheckDocument>(['check', '--store', store, ...owner.slice(2), '--read-data']),
@@ -161,8 +165,7 @@ await describeWith(requireEtcd(), 'check and repair', (tools) => {
     );
     expect(here).toMatchObject({ sound: true });
     expect([there!.sound, there!.incomplete]).toEqual([true, here!.incomplete]);
-    const again = await program.runAndParseJson(['copy', '--from', at('store'), '--to', at('other')]);
-    expect(again).toMatchObject({ objects: 0 });
+    expect(JSON.parse((await copy()).stdout)).toMatchObject({ objects: 0 });
   });
 
   it('restores a lost chunk from a copy', async () => {

@@ -20,6 +20,7 @@ const HAS_OWN_ADVICE: ReadonlySet<string> = new Set([
  * snapshots, because the cluster still has the data.
  *
  * @param isDamageRecorded whether the check recorded the damage in the store, which needs a key
+ * @param ownerKeyArguments the options with which the user gave the owner key
  */
 export function listRepairSteps(
   {
@@ -30,11 +31,14 @@ export function listRepairSteps(
   }: Pick<CheckResult, 'problems' | 'noted'> & Partial<CheckResult>,
   store: string,
   isDamageRecorded: boolean,
+  ownerKeyArguments: readonly string[] = [],
 ): string[] {
+  const keyOptions =
+    ownerKeyArguments.length === 0 ? '--key-file FILE' : formatShellCommand(ownerKeyArguments);
   const { undeletable = [], other = [] } = Object.groupBy(problems, ({ problem }) =>
     problem === 'overwritten' || problem === 'deleted' ? 'undeletable' : 'other',
   );
-  const steps = listStepsForDamage({ problems: other, noted }, store, isDamageRecorded);
+  const steps = listStepsForDamage({ problems: other, noted }, store, isDamageRecorded, keyOptions);
   if (undeletable.length === 0 || putBack.length > 0) return steps;
   const undeleteCommand = `${buildCommandForStore('check', store)} --undelete`;
   if (tamperedSince === undefined)
@@ -50,6 +54,7 @@ function listStepsForDamage(
   { problems, noted: recordedCorruptDigests }: Pick<CheckResult, 'problems' | 'noted'>,
   store: string,
   isDamageRecorded: boolean,
+  keyOptions: string,
 ): string[] {
   // A corrupt backup copy of the key files needs no action: a new one is written within a week.
   const problemsNeedingAdvice = problems.filter(
@@ -71,7 +76,7 @@ function listStepsForDamage(
       `Restore ${STORE_FILE} with the storage's own tools, from a copy or a backup of this store. Any old copy will do, because the file never changes. Then check again.`,
     );
   }
-  const changeLogSteps = listChangeLogSteps(problemsNeedingAdvice, store);
+  const changeLogSteps = listChangeLogSteps(problemsNeedingAdvice, store, keyOptions);
   if (snapshotProblems.length === 0) return [...steps, ...changeLogSteps];
   const damagedSnapshotIds = new Set(snapshotProblems.flatMap(({ neededBy }) => neededBy));
   const needsBackup = snapshotProblems.some(({ kind }) => STORED_AGAIN.has(kind));
@@ -84,7 +89,7 @@ function listStepsForDamage(
       );
     if (hasUnrecordedCorruption && recordedCorruptDigests.length === 0) {
       steps.push(
-        `Record the damage, or the next backup will reuse the corrupt objects: ${buildCommandForStore('check', store)} --key-file FILE`,
+        `Record the damage, or the next backup will reuse the corrupt objects: ${buildCommandForStore('check', store)} ${keyOptions}`,
       );
     }
     steps.push(
@@ -100,7 +105,7 @@ function listStepsForDamage(
       ? ''
       : ' If you have already repaired the store, run the check with a key. Without one, it also reports the losses that `repair` has already recorded.';
     steps.push(
-      `${steps.length === 0 ? 'Repair' : 'Then repair'} ${repairTargetPhrase}: \`${buildCommandForStore('repair', store)} --key-file FILE\`, with --from COPY if there is a copy of this store. It shows its plan first.${keylessCheckNote}`,
+      `${steps.length === 0 ? 'Repair' : 'Then repair'} ${repairTargetPhrase}: \`${buildCommandForStore('repair', store)} ${keyOptions}\`, with --from COPY if there is a copy of this store. It shows its plan first.${keylessCheckNote}`,
     );
     return [...steps, ...changeLogSteps];
   }
@@ -119,10 +124,10 @@ function listStepsForDamage(
   return [...steps, ...changeLogSteps];
 }
 
-function listChangeLogSteps(problems: CheckResult['problems'], store: string): string[] {
+function listChangeLogSteps(problems: CheckResult['problems'], store: string, keyOptions: string): string[] {
   const changeLogProblems = problems.filter(({ kind: objectKind }) => objectKind === 'followed');
   if (changeLogProblems.length === 0) return [];
-  const repairCommand = `${buildCommandForStore('repair', store)} --key-file FILE`;
+  const repairCommand = `${buildCommandForStore('repair', store)} ${keyOptions}`;
   return [
     changeLogProblems.every(({ object: objectName }) => isIndexId(parseObjectName(objectName).id))
       ? `Remove the damaged indexes, which the next prune writes again: ${repairCommand}`

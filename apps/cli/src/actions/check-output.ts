@@ -1,4 +1,4 @@
-import { type CheckResult } from '@etcd-kloset/kloset';
+import { type CheckResult, formatRevisionSpan } from '@etcd-kloset/kloset';
 import { formatBytes, formatCountWithNoun } from '../output/format.ts';
 import { type LocksDocument, formatLocks } from '../store/object-locks.ts';
 import { type ServerDocument, formatServerCapabilities } from '../store/with-storage.ts';
@@ -54,6 +54,10 @@ export function toCheckDocument(result: CheckResult, names: ClusterNames) {
       clusterName: names.get(cluster) ?? null,
     })),
     gaps: gaps.map(({ cluster, ...gap }) => ({ ...gap, cluster, clusterName: names.get(cluster) ?? null })),
+    lostRevisions: result.lostRevisions.map((lost) => ({
+      ...lost,
+      clusterName: names.get(lost.cluster) ?? null,
+    })),
     rulesKnown: areLifecycleRulesKnown,
     tamperedSince: result.tamperedSince?.toISOString() ?? null,
     noted: recordedCorruptDigests,
@@ -92,7 +96,11 @@ export function formatCheckResult(
     noted: recordedCorruptDigests,
     putBack: undeletedObjects,
   } = result;
-  const { listed: listedOnlyTotals, incomplete, gaps } = result;
+  const { listed: listedOnlyTotals, incomplete, gaps, lostRevisions } = result;
+  const recordedLosses = [
+    ...(incomplete.length === 0 ? [] : [formatCountWithNoun(incomplete.length, 'incomplete snapshot')]),
+    ...(lostRevisions.length === 0 ? [] : ['the lost revisions']),
+  ];
   const checkedObjectsPhrase =
     listedOnlyTotals.objects === 0 ? 'every object' : 'the objects scheduled for this run';
   const checkScopePhrase = readData
@@ -115,6 +123,10 @@ export function formatCheckResult(
       : [
           `permanently incomplete, as recorded by \`repair\`: ${incomplete.map(({ snapshot }) => snapshot).join(', ')}`,
         ]),
+    ...lostRevisions.map(
+      (lost) =>
+        `permanently lost, as recorded by \`repair\`: ${formatRevisionSpan(lost)} of ${names.get(lost.cluster) ?? lost.cluster}`,
+    ),
     ...(orphanObjectTotals.count === 0
       ? []
       : [
@@ -147,9 +159,7 @@ export function formatCheckResult(
         (frozenObjectTotals.objects + listedOnlyTotals.objects + result.skipped.length === 0
           ? ''
           : ', as far as it was read') +
-        (incomplete.length === 0
-          ? ''
-          : `, except for ${formatCountWithNoun(incomplete.length, 'incomplete snapshot')}`)
+        (recordedLosses.length === 0 ? '' : `, except for ${recordedLosses.join(' and ')}`)
       : `the store ${undeletedObjects.length === 0 ? 'is DAMAGED' : 'was DAMAGED before the undeletion'}: ${formatCountWithNoun(problems.length, 'problem')}`,
     ...(repairSteps.length === 0
       ? []

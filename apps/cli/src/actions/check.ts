@@ -18,7 +18,7 @@ import { toFlagName } from '../options/option.ts';
 import { formatCountWithNoun } from '../output/format.ts';
 import { type Report } from '../output/report.ts';
 import { buildStoreOpeningOptions } from '../store/store-identity.ts';
-import { openGivenKey, openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
+import { buildOwnerKeyArguments, openGivenKey, openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
 import { toServerCapabilitiesDocument, withStorage } from '../store/with-storage.ts';
 import { thawIfNeeded, type ThawRequest } from '../thaw/thaw-if-needed.ts';
 import { UsageError } from '../usage-error.ts';
@@ -75,8 +75,12 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
         locks: await objectLockTestPromise,
         server: toServerCapabilitiesDocument(storage),
         withKey: ring !== undefined,
+        // Only the owner key can repair.
+        ownerKeyArguments: ring?.role === 'owner' ? buildOwnerKeyArguments(options) : [],
         names:
-          checkResult.sound || ring === undefined ? NO_NAMES : await readClusterNames(storage, ring, report),
+          (checkResult.sound && checkResult.lostRevisions.length === 0) || ring === undefined
+            ? NO_NAMES
+            : await readClusterNames(storage, ring, report),
       };
     },
   );
@@ -87,10 +91,16 @@ export const check: Action<typeof checkOptions> = async (invocation) => {
     locks: objectLockStatus,
     server: serverCapabilities,
     withKey: wasCheckedWithKey,
+    ownerKeyArguments,
     names: clusterNamesById,
   } = checkOutcomeOrExitCode;
   for (const sentence of [...result.warnings, ...result.skipped]) report.warn(sentence);
-  const followUpSteps = listRepairSteps(result, options.store, wasCheckedWithKey && savesReport);
+  const followUpSteps = listRepairSteps(
+    result,
+    options.store,
+    wasCheckedWithKey && savesReport,
+    ownerKeyArguments,
+  );
   const changeLogMismatches = changeLogReports.filter(({ status }) => status === 'mismatch');
   for (const { snapshot, reason } of changeLogMismatches)
     report.warn(`after snapshot ${snapshot}, ${reason!}. Take a full backup`);

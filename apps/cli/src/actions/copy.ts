@@ -8,12 +8,12 @@ const MIN_READ_BACK_BYTES = 8 * 1024 * 1024;
 
 export const copy: Action<typeof copyOptions> = async (invocation) => {
   const { options, report } = invocation;
-  const { outcome, skipped, from, to } = await copyStores(invocation, {
+  const { outcome, skipped, losses, from, to } = await copyStores(invocation, {
     minReadBackBytes: MIN_READ_BACK_BYTES,
   });
   if (typeof outcome === 'number') return outcome;
   const document = toOutcomeDocument(outcome, { from, to, dryRun: options.dryRun === true });
-  report.answer({ ...document, skipped }, () => formatCopyResult(outcome, to));
+  report.answer({ ...document, skipped, losses }, () => formatCopyResult(outcome, to));
   if (!isCopyComplete(outcome)) return 1;
-  return skipped.length === 0 ? 0 : 5;
+  return skipped.length + losses.length === 0 ? 0 : 5;
 };

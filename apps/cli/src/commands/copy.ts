@@ -67,8 +67,8 @@ ids. Between stores with different keys, each snapshot is decrypted and encrypte
 owner key of the source, and a writer key or the owner key of the destination.
 
 The exit code is 1 if a snapshot could not be copied, and 4 if chunks must first be retrieved from cold
-storage (see \`restore\`). It is 5 if a pin or a key file was left out, or if the destination's chunks may
-not be read.`,
+storage (see \`restore\`). It is 5 if a pin or a key file was left out, if the destination's chunks may
+not be read, or if the source has a known loss.`,
   arguments: [
     {
       name: '[SNAPSHOT...]',

@@ -7,9 +7,11 @@ import {
   type KeyRing,
   listClusterObjects,
   listClusters,
+  listIds,
+  markerName,
   type Store,
 } from '@etcd-kloset/kloset';
-import { haveSameKeys, readCopyNeeds } from '@etcd-kloset/replication';
+import { copyLosses, haveSameKeys, readCopyNeeds } from '@etcd-kloset/replication';
 import { mergePlans, planThaw, type ThawPlan } from '@etcd-kloset/restore';
 import { type Invocation, type ExitCode } from '../commands/command.ts';
 import { type copyOptions } from '../commands/copy.ts';
@@ -34,13 +36,21 @@ interface CopyExtras extends Partial<Pick<CopyWork, 'minReadBackBytes'>> {
  * Copies from one store to another. `copy` and the units use this.
  *
  * @returns an exit code as the outcome if chunks are in cold storage, and the plan of their retrieval has been printed.
- *   `skipped` has a sentence for each part of the copy that was left out or not verified
+ *   `skipped` has a sentence for each part of the copy that was left out or not verified, and `losses` for
+ *   each loss that the source has recorded. A scheduled copy must not fail for those, because only retention ends them
  */
 export async function copyStores(
   invocation: CopyInvocation,
   { minReadBackBytes = 0, afterCopy }: CopyExtras,
-): Promise<{ outcome: CopyOutcome | ExitCode; skipped: readonly string[]; from: string; to: string }> {
+): Promise<{
+  outcome: CopyOutcome | ExitCode;
+  skipped: readonly string[];
+  losses: readonly string[];
+  from: string;
+  to: string;
+}> {
   const skipped = new Set<string>();
+  const losses: string[] = [];
   const { options, report, signal } = invocation;
   const dryRun = options.dryRun === true;
   const copyResult = await withSourceAndDestination(invocation, async (source, target) => {
@@ -95,6 +105,8 @@ export async function copyStores(
       reencryptionKeyRings === undefined
         ? await copyWithSameKeys(copyRequest, ring)
         : await copyWithReencryption(copyRequest, reencryptionKeyRings, options.spoolDir);
+    if (typeof outcome !== 'number')
+      losses.push(...(await passOnLosses(copyRequest, outcome, ring, targetIds)));
     if (targetRing !== undefined && !dryRun)
       for (const id of targetIds) await afterCopy?.(clusterById(target, targetRing, id));
     return { outcome, from: source.storage.url, to: target.storage.url };
@@ -102,7 +114,36 @@ export async function copyStores(
   const { outcome } = copyResult;
   for (const { snapshot, state, error } of typeof outcome === 'number' ? [] : outcome.snapshots)
     if (state === 'failed') report.warn(`snapshot ${snapshot} was not copied: ${describeError(error)}`);
-  return { ...copyResult, skipped: [...skipped] };
+  for (const loss of losses) report.warn(loss);
+  return { ...copyResult, skipped: [...skipped], losses };
+}
+
+/**
+ * @param targetIds the destination's folder for each of the chosen clusters
+ * @returns a sentence for each known loss of the source
+ */
+async function passOnLosses(
+  { from, to, chosenSnapshots, clusterNamesById, dryRun, signal }: CopyWork,
+  outcome: CopyOutcome,
+  ring: KeyRing | undefined,
+  targetIds: readonly string[],
+): Promise<string[]> {
+  const losses: string[] = [];
+  for (const [index, { cluster: id, snapshots }] of chosenSnapshots.entries()) {
+    const failedIds = outcome.snapshots
+      .filter(({ cluster, state }) => cluster === id && state === 'failed')
+      .map(({ snapshot }) => snapshot);
+    const target = { store: to, id: targetIds[index]! };
+    const incompleteIds = await listIds(from, markerName(id, 'incomplete', ''), signal);
+    const sentences = [
+      ...(await copyLosses({ store: from, id, ring }, target, { failedIds, dryRun, signal })),
+      ...incompleteIds
+        .filter((each) => snapshots.includes(each))
+        .map((each) => `snapshot ${each} is incomplete in the source`),
+    ];
+    losses.push(...sentences.map((sentence) => `${clusterNamesById.get(id) ?? id}: ${sentence}`));
+  }
+  return losses;
 }
 
 function buildThawRequest(

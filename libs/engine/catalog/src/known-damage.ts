@@ -4,11 +4,7 @@ import {
   type Cluster,
   isSnapshotDamaged,
   listClusterObjects,
-  parseIdTime,
   readDamagedDigests,
-  readLastCheckReport,
-  type SnapshotSummary,
-  type StoredHistory,
   type Timeline,
 } from '@etcd-kloset/kloset';
 import { mapConcurrently } from '@etcd-kloset/timing';
@@ -43,30 +39,4 @@ export async function findKnownDamagedIds(
       segments.filter(({ digest }) => damagedDigests.has(digest)).map(({ id }) => id),
     ),
   ]);
-}
-
-/**
- * Looks for segments that the last check has seen after the end of the change log. Their deletion leaves no hole.
- *
- * @param lastSeenMs when etcd was last seen in the state that `end` restores
- * @throws StorageError; the signal's reason
- */
-export async function describeLostEnd(
-  cluster: Cluster,
-  { segments }: StoredHistory,
-  end: { readonly base: SnapshotSummary; readonly revision: number },
-  lastSeenMs: number,
-  signal: AbortSignal | undefined,
-): Promise<string | undefined> {
-  const { markers } = await listClusterObjects(cluster, signal);
-  const lostExtent = (await readLastCheckReport(cluster, markers.report))?.extents?.find(
-    ({ etcdCluster, to, last }) =>
-      etcdCluster === end.base.etcd.clusterId &&
-      to > end.revision &&
-      +parseIdTime(last) > lastSeenMs &&
-      !segments.some(({ id }) => id === last),
-  );
-  return (
-    lostExtent && `a check has seen the change log up to revision ${lostExtent.to}, but its end is missing`
-  );
 }

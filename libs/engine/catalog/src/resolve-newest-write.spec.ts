@@ -1,4 +1,5 @@
 import { ACCESS_ENTRY, appendJournalEntry } from '@etcd-kloset/kloset';
+import { requireRevisionInSnapshot } from '@etcd-kloset/restore';
 import { findNewestWriteAfterSnapshot, readChangeLogState } from './change-log-state.ts';
 import { findNamedSnapshot, resolveRestorePoint } from './resolve-restore-point.ts';
 import { at, IMPORTED, snapshot, toMs } from './spec-support/outlines.ts';
@@ -229,6 +230,15 @@ describe('a snapshot of a member that was cut off', () => {
       expect((await resolveNow())[0]).toBe('A 13');
     }
   });
+});
+
+it('the follower was last seen no earlier than the newest write that it has stored', async () => {
+  await prod.follow(10, [10], { upToDateAt: undefined });
+  expect(await resolveTime()).toEqual({ revision: 11, written: at(10), followerSeenAt: at(10) });
+});
+
+it('revision 0 is refused without a claim of a compaction', () => {
+  expect(() => requireRevisionInSnapshot(prod.snapshots['A']!, 0)).toThrow("etcd's revisions begin at 1");
 });
 
 describe('a snapshot whose members disagreed', () => {

@@ -2,6 +2,7 @@
 import { formatCountWithNoun } from '@etcd-kloset/errors';
 import {
   countDeletedNewerBackups,
+  findLostEnd,
   getLastRevision,
   getObservationTimeMs,
   isContradicted,
@@ -24,7 +25,7 @@ import {
   readRecentHistory,
 } from './current-timeline.ts';
 import { describeAbandonedFollower, findFollowerLiveness } from './follower-liveness.ts';
-import { describeLostEnd, findKnownDamagedIds } from './known-damage.ts';
+import { findKnownDamagedIds } from './known-damage.ts';
 import { refuseLatest } from './refuse-latest.ts';
 import { type NamedSnapshot, type Resolved } from './resolve-restore-point.ts';
 import { readSnapshotCatalog } from './restore-point-catalog.ts';
@@ -125,14 +126,14 @@ export async function resolveNewestRestorePoint(
     end.revision < getLastRevision(latestSnapshot)
       ? describeUnusableSnapshot(latestSnapshot)
       : (end.unusable ??
-        (await describeLostEnd(cluster, history, end, lastSeenMs, signal)) ??
         (await describeUnusableSnapshots(
           namedSnapshot,
           end,
           lastSeenMs,
           hasSkippedSnapshots || summary.source === 'file',
           signal,
-        )));
+        )) ??
+        (await findLostEnd(cluster, latestSnapshot, signal))?.message);
   return toRestorePoint(
     end,
     omission,
@@ -295,6 +296,8 @@ function toRestorePoint(
       point,
       `the older state of ${time.toISOString()}`,
     );
-  const followerSeenAt = timeline && findFollowerLiveness(timeline.segments)?.upToDateAt;
+  const upToDateAt = timeline && findFollowerLiveness(timeline.segments)?.upToDateAt;
+  // A follower that was still catching up has not recorded the time of its last write as up to date.
+  const followerSeenAt = upToDateAt && point.revision !== undefined && upToDateAt < time ? time : upToDateAt;
   return { ...point, at: { revision, written: time, next: undefined, followerSeenAt }, warnings };
 }

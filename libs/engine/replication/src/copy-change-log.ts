@@ -26,6 +26,7 @@ import {
   readCopyTimes,
 } from '@etcd-kloset/kloset';
 import { abortableStore, preferAbortReason } from '@etcd-kloset/snapshot-io';
+import { witnessUncopiedEnd } from './copy-losses.ts';
 import { createCopyFilter, findChangeLogCopyStart } from './change-log-range.ts';
 
 export interface ChangeLogCopyOptions {
@@ -158,6 +159,12 @@ export async function copyChangeLog(
       LIMITS,
       copyObject,
     );
+    if (!dryRun)
+      await witnessUncopiedEnd(
+        targetCluster,
+        [...corruptSegments, ...objectsWithRevokedKey],
+        [...targetSegments, ...copiedObjects],
+      );
     if (!dryRun) await copyHeaderIndexes(sourceCluster, targetCluster, minIdTimeMs);
     // A skipped object is no loss if it was signed again with the new key, because the target has that newer object
     // with the same segments.

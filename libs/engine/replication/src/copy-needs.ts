@@ -23,7 +23,7 @@ import { readSnapshotsNeededBy } from '@etcd-kloset/retention';
 import { haveSameKeys } from './key-files.ts';
 
 /** A cluster's folder in a store, with the key that was given for the store. */
-type Place = Pick<Cluster, 'store' | 'id'> & { readonly ring: KeyRing | undefined };
+export type Place = Pick<Cluster, 'store' | 'id'> & { readonly ring: KeyRing | undefined };
 
 interface CopyNeeds {
   /** The snapshots of the source that the target neither has nor needs. */

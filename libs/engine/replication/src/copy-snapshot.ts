@@ -16,6 +16,7 @@ import {
   findAndProtectRequiredObjects,
 } from './required-objects.ts';
 import { listReadableDigests, readBackTarget } from './read-back-target.ts';
+import { copyLosses } from './copy-losses.ts';
 import { copyJournal } from './copy-journal.ts';
 
 interface CopyOptions extends Pick<ChangeLogCopyOptions, 'recoveryWindowMs'> {
@@ -164,6 +165,10 @@ async function copyObjectsAndRecord(
     warn,
     onCopied: reportCopiedBytes,
   });
+  for (const loss of await copyLosses({ store: from, id: cluster, ring: undefined }, targetCluster, {
+    signal,
+  }))
+    warn?.(loss);
   if (!isJournalComplete || isIncomplete === true) onIncomplete?.();
   return { ...totals, present: alreadyPresentObjectCount };
 }

@@ -8,4 +8,5 @@ export { requireIntactReencryptedCopy } from './read-back-reencrypted.ts';
 export { reencryptChangeLog } from './reencrypt-change-log.ts';
 export { reencryptSnapshot } from './reencrypt-snapshot.ts';
 export { copyJournal, copyPolicyToOtherKeys } from './copy-journal.ts';
+export { copyLosses } from './copy-losses.ts';
 export { readCopyNeeds } from './copy-needs.ts';

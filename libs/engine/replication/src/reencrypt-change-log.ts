@@ -19,6 +19,7 @@ import {
   ignoreObjectError,
 } from '@etcd-kloset/kloset';
 import { abortableCluster, preferAbortReason } from '@etcd-kloset/snapshot-io';
+import { witnessUncopiedEnd } from './copy-losses.ts';
 import { createCopyFilter, findChangeLogCopyStart } from './change-log-range.ts';
 import { type ChangeLogCopy, type ChangeLogCopyOptions } from './copy-change-log.ts';
 
@@ -49,7 +50,9 @@ export async function reencryptChangeLog(
   const minIdTimeMs = findChangeLogCopyStart(snapshots);
   if (minIdTimeMs === undefined) return totals;
   const [sourceCluster, targetCluster] = [abortableCluster(from, signal), abortableCluster(to, signal)];
+  const corruptObjects: { id: string }[] = [];
   const reportCorruption = (id: string): void => {
+    corruptObjects.push({ id });
     warn?.(`part of the change log was not copied: ${id} is corrupt`);
     totals.isIncomplete = true;
   };
@@ -101,6 +104,8 @@ export async function reencryptChangeLog(
     );
     for (const { headers } of await readHeadersByObject(sourceCluster, segmentsOfCorruptRollUps, [], signal))
       await forEachConcurrently(headers, LIMITS, copySegment);
+    if (!dryRun && corruptObjects.length > 0)
+      await witnessUncopiedEnd(targetCluster, corruptObjects, await listSegments(targetCluster));
     if (!dryRun && totals.objects > 0)
       await indexAllPeriods(targetCluster, +(await targetCluster.store.storage.now()), signal);
   } catch (error) {

@@ -39,8 +39,9 @@ export function describeRevisionAtTime(
     const subject = isLatest
       ? 'the newest stored write'
       : "the newest stored write in this snapshot's timeline";
+    // A follower says nothing about the time after a newer snapshot.
     const followerSuffix =
-      followerSeenAt === undefined
+      followerSeenAt === undefined || followerSeenAt < written
         ? ''
         : `; the follower was last seen at ${formatTime(followerSeenAt.toISOString())}`;
     return [`${subject} is ${revisionText}${followerSuffix}`];

@@ -190,18 +190,22 @@ export function requireRevisionInSnapshot(summary: SnapshotSummary, revision: nu
   const { id, cluster, encoding } = summary;
   const isBeforeRange = revision < from;
   const reason =
-    encoding === 'opaque'
-      ? 'its database could not be decoded, so only its last revision can be restored'
-      : isBeforeRange
-        ? 'etcd had compacted it when the snapshot was taken'
-        : 'the snapshot was taken before that revision';
+    revision < 1
+      ? "etcd's revisions begin at 1"
+      : encoding === 'opaque'
+        ? 'its database could not be decoded, so only its last revision can be restored'
+        : isBeforeRange
+          ? 'etcd had compacted it when the snapshot was taken'
+          : 'the snapshot was taken before that revision';
   throw new SnapshotOperationError(
     isBeforeRange ? 'moment.compacted' : 'moment.ahead',
     `snapshot ${id} does not hold revision ${revision}: ${reason}`,
     {
       advice:
         (from === to ? `It holds revision ${to}. ` : `It holds the revisions from ${from} to ${to}. `) +
-        `\`etcd-kloset restore-points --revision ${revision}\` searches the other snapshots of ${cluster}.`,
+        (revision < 1
+          ? 'For the newest write, omit the revision.'
+          : `\`etcd-kloset restore-points --revision ${revision}\` searches the other snapshots of ${cluster}.`),
       context: { snapshot: id, revision, from, to },
     },
   );

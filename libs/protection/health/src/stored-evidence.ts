@@ -13,6 +13,7 @@ import {
   type Cluster,
   type ClusterListing,
   findKeyLosses,
+  findLostEnd,
   hasHostFiles,
   ignoreObjectError,
   isExtraBaseSnapshot,
@@ -128,6 +129,7 @@ export interface StoredEvidence extends LockEvidence {
     | 'holds'
     | 'policyViolations'
     | 'tampering'
+    | 'lostEnd'
     | 'lacksHostFiles'
     | 'missingEncryptionKeys'
     | 'hostFileVersions'
@@ -180,6 +182,7 @@ export async function readStoredEvidence(
     ['drill', 'check'],
   );
   const newestSnapshot = intactSnapshots.at(-1);
+  const lastBackup = intactSnapshots.findLast(({ source }) => source === 'cluster') ?? newestSnapshot;
   const journal = await listJournal(cluster, { includeHidden: true });
   const { stored, effective, incidents, confirmations } = await reviewHistory(cluster, {
     listing,
@@ -262,6 +265,7 @@ export async function readStoredEvidence(
       hostFileVersions: findVersionDifference(intactSnapshots, policy?.managedBy === 'setup'),
       massDeletions,
       keyLosses,
+      lostEnd: lastBackup && (await findLostEnd(cluster, lastBackup))?.message,
       tampering: await readTamperingEvidence(
         cluster,
         {
@@ -354,6 +358,8 @@ async function findNewestRestorable(
   const incompleteSnapshots: IncompleteSnapshot[] = [];
   let restorableSnapshot: SnapshotSummary | undefined;
   for (const summary of snapshotsOldestFirst.toReversed()) {
+    // A backup after an unconfirmed data loss has failed.
+    if (summary.lastUnambiguousId !== undefined) continue;
     const isVerified = summary.proof === 'proven';
     if (restorableSnapshot === undefined ? !countsTowardsRpo(toSnapshotEvidence(summary)) : !isVerified)
       continue;

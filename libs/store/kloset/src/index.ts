@@ -63,6 +63,7 @@ export {
   changeLogObjectName,
   getIdHourPrefix,
   isMergedObjectId,
+  getLastSegmentId,
   getSegmentId,
   generateIdBetween,
   isBackdatedId,
@@ -325,6 +326,7 @@ export {
 } from './markers/markers.ts';
 export { allHaveOlderVersions, isSnapshotDamaged, listMissingObjects } from './snapshots/missing-objects.ts';
 export { MAX_NOTED_OBJECTS, readDamagedDigests, putDamageNote } from './damage/damage-notes.ts';
+export { findLostEnd, listWitnessedLosses, putLossWitness } from './damage/lost-objects.ts';
 export { readBack } from './damage/read-back.ts';
 export {
   type StoredKeyFile,

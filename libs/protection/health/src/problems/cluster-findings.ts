@@ -172,13 +172,14 @@ const ENDING_CONTINUOUS_BACKUP = {
 } as const;
 
 function* findChangeLogProblems(
-  { backups, changeLog, follower }: ClusterEvidence,
+  { backups, changeLog, follower, lostEnd }: ClusterEvidence,
   now: Date,
 ): Generator<Finding> {
-  if (changeLog?.unusable !== undefined)
+  const unusable = changeLog?.unusable ?? lostEnd;
+  if (unusable !== undefined)
     yield {
       code: 'change-log.unusable',
-      cause: `Recent changes cannot be restored: ${changeLog.unusable}.`,
+      cause: `Recent changes cannot be restored: ${unusable}.`,
       remedy: 'Take a full backup, and check the store.',
       action: 'back-up',
     };

@@ -75,6 +75,8 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly readiness?: Readiness | undefined;
   readonly changeLog?:
     { readonly unusable?: string | undefined; readonly mismatch?: string | undefined } | undefined;
+  /** Says which snapshot or segment is missing, if it was newer than all that remain. */
+  readonly lostEnd?: string | undefined;
   /** Set if continuous backup is expected. */
   readonly follower?: FollowerEvidence | undefined;
   readonly massDeletions?: readonly MassDeletionEvidence[] | undefined;

@@ -16,6 +16,7 @@ import {
   type ChangeLogHole,
   findClusterHoles,
   getSnapshotRevisionSpan,
+  isExpiryRecord,
   type LinkedSegment,
   type RevisionSpan,
   type SnapshotExtent,
@@ -82,8 +83,8 @@ export function measureChangeLog(segments: readonly TimelineSegment[]): ChangeLo
 }
 
 /**
- * Finds the holes of a change log, and the revisions at its ends that a check has seen and that neither a segment nor a
- * snapshot still holds.
+ * Finds the holes of a change log, and the revisions that a check has seen at its ends or a repair has recorded as lost,
+ * and that neither a segment nor a snapshot still holds.
  *
  * @param segments must be read before this call, so that a prune that runs meanwhile has recorded its deletions
  * @throws StorageError
@@ -96,15 +97,17 @@ export async function findChangeLogLosses(
 ): Promise<ChangeLogHole<LossAnchor>[]> {
   const holes = findClusterHoles(segments, snapshots);
   const losses: ChangeLogHole<LossAnchor>[] = [...holes];
+  const listSnapshotSpans = (key: string): RevisionSpan[] =>
+    snapshots
+      .filter(({ etcd }) => buildClusterTimelineKey(etcd.clusterId, etcd.timeline) === key)
+      .map(getSnapshotRevisionSpan);
   let expiredBeforeMs: number | undefined;
   for (const extent of recordedExtents) {
     const key = getTimelineKey(extent);
     const timelineSegments = segments.filter((each) => getTimelineKey(each) === key);
     const accountedSpans = [
       ...holes.filter(({ next }) => getTimelineKey(next) === key),
-      ...snapshots
-        .filter(({ etcd }) => buildClusterTimelineKey(etcd.clusterId, etcd.timeline) === key)
-        .map(getSnapshotRevisionSpan),
+      ...listSnapshotSpans(key),
     ];
     for (const { newestIds, next, ...missingSpan } of findMissingEnds(extent, timelineSegments)) {
       const lostSpans = subtractSpans(missingSpan, accountedSpans);
@@ -118,6 +121,18 @@ export async function findChangeLogLosses(
         losses.push({ after, to, next, isAcknowledged });
       }
     }
+  }
+  // Once a check has accepted the shorter extent, only the repair's record shows a loss at an end.
+  for (const record of segments) {
+    if (record.lost === undefined || isExpiryRecord(record)) continue;
+    const key = getTimelineKey(record);
+    const accountedSpans = [
+      ...losses.filter(({ next }) => getTimelineKey(next) === key),
+      ...segments.filter((each) => getTimelineKey(each) === key && recordsEtcdHistory(each)),
+      ...listSnapshotSpans(key),
+    ];
+    for (const span of subtractSpans({ after: record.lost[0], to: record.lost[1] }, accountedSpans))
+      losses.push({ ...span, next: record, isAcknowledged: true });
   }
   return losses;
 }

@@ -7,6 +7,7 @@ import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type Segment, SEGMENT_BYTES } from '../change-log/segment.ts';
 import {
   buildClusterTimelineKey,
+  type ChangeLogHole,
   formatRevisionSpan,
   type LinkedSegment,
   type RevisionSpan,
@@ -19,7 +20,12 @@ import { listAllChangeLogObjects, type ListedSegment } from '../change-log/list-
 import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
 import { getObjectMagic, sortUniqueById } from '../change-log/segment-objects.ts';
 import { decodeAndVerifySegments, readChunksOfSegments } from '../change-log/segment-rows.ts';
-import { type ChangeLogExtent, findChangeLogLosses, measureChangeLog } from '../change-log/lost-ends.ts';
+import {
+  type ChangeLogExtent,
+  findChangeLogLosses,
+  type LossAnchor,
+  measureChangeLog,
+} from '../change-log/lost-ends.ts';
 import { checkSmallObjects } from './check-objects.ts';
 import { addFinding, type ClusterCheck, decryptUnlessKeyTooOld } from './cluster-check-state.ts';
 import { catchErrorAsFinding, isFinding } from './findings.ts';
@@ -37,6 +43,14 @@ interface CheckedChangeLog {
   readonly corruptSegmentDigests: readonly string[];
   /** Undefined unless the check has read all headers and found no loss, so that the next one reports a loss too. */
   readonly extents?: readonly ChangeLogExtent[] | undefined;
+  /** One id for each loss, whether or not a repair has recorded it. Undefined unless the check has read all headers. */
+  readonly lostSegmentIds?: readonly string[] | undefined;
+}
+
+interface MeasuredChangeLog {
+  /** Undefined if a prune has changed the objects while they were read. */
+  readonly losses: readonly ChangeLogHole<LossAnchor>[] | undefined;
+  readonly extents: readonly ChangeLogExtent[];
 }
 
 /**
@@ -138,19 +152,26 @@ export async function checkChangeLog(
     .map(({ digest }) => digest);
   // An object that could not be decoded may hold either end of the change log.
   const isAllDecoded = segmentObjects.every(({ id }) => decodedObjectIds.has(id));
-  if (objectsToRead.length < allObjects.length)
-    return { corruptSegmentDigests, extents: isAllDecoded ? indexed?.extents : undefined };
-  const hasLoss = await reportLossesAndGaps(
-    check,
-    [...checkedSegments, ...segmentsInDamagedObjects],
-    snapshots,
-    existingObjects,
-    isAllDecoded ? recordedExtents : [],
-  );
-  const usableSegments = checkedSegments.filter(({ isIgnored }) => isIgnored !== true);
+  const { losses, extents }: Partial<MeasuredChangeLog> =
+    objectsToRead.length < allObjects.length
+      ? { ...indexed }
+      : {
+          losses: await reportLossesAndGaps(
+            check,
+            [...checkedSegments, ...segmentsInDamagedObjects],
+            snapshots,
+            existingObjects,
+            isAllDecoded ? recordedExtents : [],
+          ),
+          extents: measureChangeLog(checkedSegments.filter(({ isIgnored }) => isIgnored !== true)),
+        };
+  for (const { after, to, isAcknowledged } of losses ?? [])
+    if (isAcknowledged) report.lostRevisions.push({ cluster: clusterId, after, to });
+  if (!isAllDecoded || losses === undefined) return { corruptSegmentDigests };
   return {
     corruptSegmentDigests,
-    extents: isAllDecoded && !hasLoss ? measureChangeLog(usableSegments) : undefined,
+    extents: losses.every(({ isAcknowledged }) => isAcknowledged) ? extents : undefined,
+    lostSegmentIds: losses.map(({ next }) => next.previous ?? next.id),
   };
 }
 
@@ -164,13 +185,14 @@ async function checkIndexedHeaders(
   { cluster, options: { reads: readScope, signal } }: ClusterCheck,
   snapshots: readonly SnapshotExtent[],
   recordedExtents: readonly ChangeLogExtent[],
-): Promise<{ readonly suspectsLoss: boolean; readonly extents?: ChangeLogExtent[] } | undefined> {
+): Promise<({ readonly suspectsLoss: boolean } & Partial<MeasuredChangeLog>) | undefined> {
   if (cluster === undefined || typeof readScope !== 'object') return undefined;
   const outlines = await ignoreObjectError(readSegmentOutlines(cluster, new Date(1), signal), signal);
   if (outlines === undefined) return { suspectsLoss: true };
   const losses = await findChangeLogLosses(cluster, outlines, snapshots, recordedExtents);
   return {
     suspectsLoss: losses.some(({ isAcknowledged }) => !isAcknowledged),
+    losses,
     extents: measureChangeLog(outlines),
   };
 }
@@ -198,18 +220,16 @@ async function readSegmentsOfDamagedObjects(
   return checkedSegments;
 }
 
-/** @returns whether revisions are missing, and no repair has recorded that */
 async function reportLossesAndGaps(
   check: ClusterCheck,
   segments: readonly CheckedSegment[],
   snapshots: readonly SnapshotExtent[],
   listed: readonly ListedSegment[],
   recordedExtents: readonly ChangeLogExtent[],
-): Promise<boolean> {
+): Promise<MeasuredChangeLog['losses']> {
   const { id: clusterId, cluster, report, options } = check;
-  const unacknowledgedHoles = (
-    await findChangeLogLosses(cluster!, segments, snapshots, recordedExtents)
-  ).filter(({ isAcknowledged }) => !isAcknowledged);
+  const losses = await findChangeLogLosses(cluster!, segments, snapshots, recordedExtents);
+  const unacknowledgedHoles = losses.filter(({ isAcknowledged }) => !isAcknowledged);
   // List the objects again before reporting a hole, because a prune may have deleted or merged some while they were read.
   const currentObjects =
     unacknowledgedHoles.length === 0 ? listed : await listAllChangeLogObjects(cluster!, options.signal);
@@ -236,7 +256,7 @@ async function reportLossesAndGaps(
   ))
     if (!unacknowledgedHoles.some(({ after }) => after === gap.after))
       report.gaps.push({ cluster: clusterId, ...gap });
-  return unacknowledgedHoles.length > 0;
+  return allListedStillExist ? losses : undefined;
 }
 
 /** @throws KlosetStoreError if the rows cannot be decrypted or decoded */

@@ -65,6 +65,8 @@ import { type Report } from './findings.ts';
 import { COPIED_KINDS, toCopiedSummary } from '../journal/checkpoint-entry.ts';
 import { checkJournal } from './check-journal.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
+import { findLostSnapshot } from '../damage/lost-objects.ts';
+import { updateLossWitnesses } from './update-loss-witnesses.ts';
 import { checkTampering } from './check-tampering.ts';
 
 /**
@@ -140,7 +142,14 @@ export async function checkCluster(
     cluster === undefined
       ? await checkWithoutKey(clusterCheckState)
       : await checkWithKey(clusterCheckState, cluster);
-  const { corruptSegmentDigests, extents } = await checkChangeLog(
+  const lostSnapshotId = cluster && (await findLostSnapshot(cluster, listing, newestReport));
+  if (lostSnapshotId !== undefined)
+    addFinding(clusterCheckState, snapshotRecordName(id, lostSnapshotId), {
+      problem: 'missing',
+      message:
+        'It was the newest snapshot at an earlier check. Unless a copy of the store has it, only a new backup ends this problem.',
+    });
+  const { corruptSegmentDigests, extents, lostSegmentIds } = await checkChangeLog(
     clusterCheckState,
     changeLogObjectsByCluster && (changeLogObjectsByCluster.get(id) ?? []),
     snapshotExtents,
@@ -178,6 +187,7 @@ export async function checkCluster(
   if (cluster === undefined) return;
   warnAboutUnconfirmedDamageNotes(clusterCheckState, knownDamage, allProblems);
   await writeDamageNotes(clusterCheckState, cluster, allProblems, knownDamage.damaged, corruptSegmentDigests);
+  await updateLossWitnesses(clusterCheckState, cluster, lostSnapshotId, lostSegmentIds);
   if (!shouldStoreReport) return;
   const clusterResult: CheckedCluster = {
     problems: problemsExceptKnownLosses,
@@ -188,6 +198,7 @@ export async function checkCluster(
     rows: options.readData === true,
     changeLog: options.changeLogResults?.get(cluster.id),
     extents,
+    newestSnapshot: lostSnapshotId ?? listing.snapshots.at(-1),
     share:
       digestRangeToRead.width === 0
         ? undefined

@@ -63,6 +63,8 @@ const schema = z.object({
     .optional(),
   /** The extent of the change log, when a check last found both its ends complete. */
   extents: z.array(extentSchema).readonly().optional(),
+  /** The id of the newest snapshot. It is repeated while that snapshot is lost. */
+  newestSnapshot: z.string().optional(),
   /** Absent if no check has read any chunks or tables yet. */
   share: z
     .object({
@@ -90,7 +92,7 @@ export type CheckReport = Readonly<z.infer<typeof schema>> & {
 /** The result of a cluster's check, before it is stored. */
 export interface CheckedCluster extends Pick<
   CheckReport,
-  'snapshots' | 'incomplete' | 'read' | 'frozen' | 'rows' | 'changeLog' | 'extents'
+  'snapshots' | 'incomplete' | 'read' | 'frozen' | 'rows' | 'changeLog' | 'extents' | 'newestSnapshot'
 > {
   readonly problems: readonly CheckProblem[];
   /** Undefined if the check was not asked to read any data. */

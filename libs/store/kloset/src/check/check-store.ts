@@ -138,6 +138,7 @@ export async function checkStore(
     listed: report.listedOnlyTotals,
     incomplete: report.incomplete,
     gaps: report.gaps,
+    lostRevisions: report.lostRevisions,
     rulesKnown: harmfulLifecycleRules !== undefined,
     tamperedSince: report.tamperedSince,
     noted: report.noted,

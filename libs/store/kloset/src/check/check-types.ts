@@ -147,6 +147,8 @@ export interface CheckResult {
    * Only a full check with a key finds them.
    */
   readonly gaps: readonly { readonly cluster: string; readonly after: number; readonly to: number }[];
+  /** The revisions that a repair has recorded as permanently lost. They do not count as problems. */
+  readonly lostRevisions: CheckResult['gaps'];
   /** False if the storage's lifecycle rules could not be read; see `Lifecycle`. */
   readonly rulesKnown: boolean;
   /** The earliest time at which an object was hidden or overwritten, by the storage's clock. */

@@ -97,6 +97,7 @@ export interface Report {
   readonly knownLosses: CheckProblem[];
   readonly incomplete: { readonly cluster: string; readonly snapshot: string }[];
   readonly gaps: CheckResult['gaps'][number][];
+  readonly lostRevisions: CheckResult['gaps'][number][];
   /** Objects that were checked only through the listing. */
   readonly listedOnlyTotals: { objects: number; bytes: number };
   /**
@@ -131,6 +132,7 @@ export function createCheckTracker(progress: ((done: CheckProgress) => void) | u
     knownLosses: [],
     incomplete: [],
     gaps: [],
+    lostRevisions: [],
     listedOnlyTotals,
     countSkippedObject(bytes) {
       listedOnlyTotals.objects++;

@@ -66,6 +66,7 @@ describe('objects of a cluster', () => {
     expect(await listClusterObjects(other)).toEqual({
       classes: new Map(),
       fences: [],
+      lossWitnesses: new Map(),
       forgottenAt: new Map(),
       chunks: new Map([
         [digest('a'), 5],

@@ -95,6 +95,8 @@ export interface ClusterListing {
   /** The ids of the deletion lists, and when each was written, by the store's clock. */
   readonly deletionLists: ReadonlyMap<string, Date>;
   readonly notes: readonly string[];
+  /** The ids of the missing snapshots and segments that have a witness, and when each witness was written. */
+  readonly lossWitnesses: ReadonlyMap<string, Date>;
   readonly configs: readonly string[];
   /** When the oldest configuration was written, by the store's clock. The first backup writes one, which stays until a retired cluster expires. */
   readonly createdAt?: Date | undefined;
@@ -137,6 +139,7 @@ export function createListingBuilder(): {
   const markerIdsByKind = createEmptyMarkerIds();
   const forgottenAt = new Map<string, Date>();
   const fences: string[] = [];
+  const lossWitnesses = new Map<string, Date>();
   let totalSizeBytes = 0;
   const addObject = (object: ObjectInfo, name: ParsedName): void => {
     totalSizeBytes += object.size;
@@ -155,6 +158,7 @@ export function createListingBuilder(): {
       if (createdAt === undefined || object.modified < createdAt) createdAt = object.modified;
     } else if (name.kind === 'doomed') deletionListWriteTimes.set(name.id, object.modified);
     else if (name.kind === 'roots') rootCopyWriteTimes.set(name.id, object.modified);
+    else if (name.kind === 'lost') lossWitnesses.set(name.id, object.modified);
     else if (name.kind === 'fence') fences.push(name.id);
     else if (name.kind in markerIdsByKind) markerIdsByKind[name.kind as MarkerKind].push(name.id);
   };
@@ -169,6 +173,7 @@ export function createListingBuilder(): {
     fences,
     deletionLists: deletionListWriteTimes,
     notes: damageNoteIds.sort(),
+    lossWitnesses,
     configs: configIds.sort(),
     createdAt,
     roots: rootCopyWriteTimes,

@@ -46,6 +46,7 @@ export type ObjectKind =
   | 'table'
   | 'snapshot'
   | 'note'
+  | 'lost'
   | 'doomed'
   | 'followed'
   | 'monitoring'
@@ -73,6 +74,11 @@ export function snapshotRecordName(cluster: string, id: string): string {
 
 export function damageNoteName(cluster: string, id: string): string {
   return `${clusterPrefix(cluster)}notes/${id}`;
+}
+
+/** See damage/lost-objects.ts. */
+export function lossWitnessName(cluster: string, id: string): string {
+  return `${clusterPrefix(cluster)}lost/${id}`;
 }
 
 /** @param id the id of the snapshot, object, report or epoch that the marker refers to */
@@ -165,6 +171,11 @@ export function getSegmentId(id: string): string {
   return id.startsWith('0-recent/') ? id.slice(id.lastIndexOf('/') + '/0000-'.length) : id;
 }
 
+/** Returns a segment id with the time of the last segment in a change-log object. */
+export function getLastSegmentId(id: string): string {
+  return getSegmentId(id).replace(JOINED_SUFFIX, '');
+}
+
 /** Returns the prefix shared by all ids of the same hour. */
 export function getIdHourPrefix(id: string): string {
   return getSegmentId(id).slice(0, 'YYYYMMDDtHH'.length);
@@ -210,6 +221,7 @@ const PATTERNS: readonly (readonly [ObjectKind, RegExp])[] = [
   ['table', /^clusters\/([0-9a-f]{32})\/tables\/([0-9a-f]{64})$/],
   ['snapshot', buildIdNamePattern('snapshots')],
   ['note', buildIdNamePattern('notes')],
+  ['lost', buildIdNamePattern('lost')],
   ['forgotten', buildIdNamePattern('forgotten')],
   ['pinned', buildIdNamePattern('pinned')],
   ['accepted', buildIdNamePattern('accepted')],

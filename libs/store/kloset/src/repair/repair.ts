@@ -1,9 +1,15 @@
 import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
 import { ignoreObjectError, isObjectError, KlosetStoreError } from '../errors.ts';
-import { changeLogObjectName, isMergedObjectId, parseObjectName } from '../format/object-names.ts';
+import {
+  changeLogObjectName,
+  getSegmentId,
+  isMergedObjectId,
+  parseObjectName,
+} from '../format/object-names.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putIncompleteMarker, clearIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
+import { putLossWitness } from '../damage/lost-objects.ts';
 import { putObject } from '../store/read-object.ts';
 import { recordNoReplacement } from '../damage/replaced-object-markers.ts';
 import { recordRevisionsAsLost, putWithCurrentSignature } from './change-log-repair.ts';
@@ -121,8 +127,12 @@ async function executeRepairStep(
       }
       // Delete a header index without confirming the damage. An index that decrypts may still differ from the segment
       // headers, and nothing depends on it.
-      if (isIndexId(digestOrId) || (await isConfirmedDamaged(cluster, object, getMaxObjectBytes(object))))
-        await removeDamagedObject(cluster, object);
+      if (isIndexId(digestOrId)) return removeDamagedObject(cluster, object);
+      if (!(await isConfirmedDamaged(cluster, object, getMaxObjectBytes(object)))) return;
+      await removeDamagedObject(cluster, object);
+      // The newest segment would otherwise disappear without a trace.
+      if (parseObjectName(object).kind === 'followed' && !isMergedObjectId(digestOrId))
+        await putLossWitness(cluster, getSegmentId(digestOrId));
   }
 }
 
