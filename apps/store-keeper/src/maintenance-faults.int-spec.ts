@@ -301,13 +301,10 @@ await describeWith(
       },
     );
 
-    it.each(['pin', 'unpin'] as const)(
-      'job %s fails, and names an unknown snapshot',
-      async (task) => {
-        const unknown = newTimestampedId(new Date());
-        expect(await runJob(await makeBucket(), minio.credentials, task, unknown)).toContain(unknown);
-      },
-    );
+    it.each(['pin', 'unpin'] as const)('job %s fails, and names an unknown snapshot', async (task) => {
+      const unknown = newTimestampedId(new Date());
+      expect(await runJob(await makeBucket(), minio.credentials, task, unknown)).toContain(unknown);
+    });
 
     it('worker frees a full store without waiting for its next daily prune', async () => {
       const bucket = await makeBucket();

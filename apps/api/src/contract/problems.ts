@@ -181,13 +181,9 @@ export const problemSchema = z
         description:
           'If `latest` or a time is refused: the older or doubtful state that a request can name instead.',
       }),
-    laterRestorePoint: z
-      .object({ snapshot: z.string(), revision: z.number().optional() })
-      .optional()
-      .meta({
-        description:
-          'If a time is refused: the restore point on its other side, which can have later writes.',
-      }),
+    laterRestorePoint: z.object({ snapshot: z.string(), revision: z.number().optional() }).optional().meta({
+      description: 'If a time is refused: the restore point on its other side, which can have later writes.',
+    }),
     instance: z.string().meta({ description: 'The request id, which also appears in the API log.' }),
     errors: z
       .array(z.object({ at: z.string(), message: z.string() }))

@@ -111,12 +111,11 @@ export const copyResultSchema = z.object({
 export type CopyResult = z.infer<typeof copyResultSchema>;
 
 /** The progress that a replication job reports about once a second. */
-const copyProgressSchema = z.object({
-  objects: z.number(),
-  bytes: z.number(),
-  expectedBytes: z.number(),
-});
-export type CopyProgress = z.infer<typeof copyProgressSchema>;
+export interface CopyProgress {
+  readonly objects: number;
+  readonly bytes: number;
+  readonly expectedBytes: number;
+}
 
 /**
  * A target's queue has one job per snapshot, whatever the source store. Snapshot ids are only unique within a
@@ -150,12 +149,11 @@ export const thawJobSchema = z.strictObject({
 export type ThawJob = z.infer<typeof thawJobSchema>;
 
 /** The return value of a retrieval job. */
-const thawResultSchema = z.object({
+export interface ThawResult {
   /** The number of chunks that are now readable. `bytes` is their total size. */
-  objects: z.number(),
-  bytes: z.number(),
-});
-export type ThawResult = z.infer<typeof thawResultSchema>;
+  readonly objects: number;
+  readonly bytes: number;
+}
 
 /** The id allows one retrieval job at a time for each snapshot in a store. */
 export function thawJobId({

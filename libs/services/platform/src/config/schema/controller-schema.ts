@@ -6,12 +6,6 @@ import { choiceSchema, filePathSchema, textSchema, integerSchema, booleanSchema 
 
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
-const namespaceSchema = () =>
-  textSchema({
-    pattern: LABEL,
-    patternMessage: 'is not a namespace name: lower-case letters, digits and dashes',
-  });
-
 const kubeconfigFileSchema = (description: string) => filePathSchema().optional().meta({ description });
 
 const rule = z.strictObject({
