@@ -11,6 +11,7 @@ import { type ClusterState, requireRevertTools, RevertBed } from './support/reve
 import { INCIDENTS, type Scene } from './support/revert-incidents.ts';
 import { buildConfigMaps, buildDeployment, buildObject, buildSecret } from './support/revert-objects.ts';
 import { VOLUME_INCIDENTS } from './support/revert-volumes.ts';
+import { WORKLOAD_INCIDENTS } from './support/revert-workloads.ts';
 
 await describeWith(
   Promise.all([requireRevertTools(), provideTool('dask-operator'), provideTool('cert-manager')]),
@@ -47,6 +48,7 @@ await describeWith(
         ...INCIDENTS,
         ...buildAccidents(operator),
         ...VOLUME_INCIDENTS,
+        ...WORKLOAD_INCIDENTS,
         ...buildAftermathRows(certManager),
       ].map((incident) => [incident.title, incident] as const),
     )('repairs %s', async (_, incident) => {
@@ -141,11 +143,47 @@ await describeWith(
       });
       expect(await bed.run(...words, '-l', 'team=a', '--yes')).toMatchObject({
         code: 5,
-        stdout: expect.stringMatching(/secrets tenant\/db: .*forbidden/) as string,
-        stderr: expect.stringMatching(/warning: the backup ends at .* this plan lacks the rest/) as string,
+        stdout: expect.stringMatching(/Not restored:\n {2}secrets tenant\/db: .*forbidden.*\n$/) as string,
       });
       expect(await kubectl('get configmaps,secrets -l team -o name')).toBe('configmap/a\n');
       await bed.stopFollower();
+    });
+
+    it('waits until continuous backup has stored the rest of a mistake', async () => {
+      const kubectl = await createNamespace('lagging');
+      await kubectl('create', ...buildConfigMaps(3));
+      await bed.startBackups();
+      const since = new Date().toISOString();
+      await kubectl('delete configmap page-0');
+      await bed.waitUntilStored();
+      bed.signalFollower('SIGSTOP');
+      await kubectl('delete configmap page-1 page-2');
+      const { process: child, result } = bed.start('revert', '--since', since, '-n', 'lagging', '--yes');
+      child.stderr!.on('data', (text) => {
+        if (String(text).includes('waiting until continuous backup')) bed.signalFollower('SIGCONT');
+      });
+      expect(await result).toMatchObject({
+        code: 0,
+        stdout: expect.stringContaining('3 restored') as string,
+      });
+      await bed.stopFollower();
+    });
+
+    it('exits with 5 if the backup ends before the live revision, until the range is named', async () => {
+      const kubectl = await createNamespace('behind');
+      await kubectl('create', ...buildConfigMaps(2));
+      await bed.startBackups({ follows: false });
+      const since = new Date().toISOString();
+      await kubectl('delete configmap page-0');
+      await bed.backUp();
+      await kubectl('delete configmap page-1');
+      const { code, stdout } = await bed.run('revert', '--since', since, '-n', 'behind', '--yes');
+      expect([code, stdout]).toEqual([
+        5,
+        expect.stringMatching(/1 restored[^]*the mistake may have gone on/),
+      ]);
+      const range = /give the range (\S+)/.exec(stdout)![1]!;
+      expect(await bed.run('revert', range, '-n', 'behind', '--yes')).toMatchObject({ code: 0 });
     });
 
     it('keeps the changes after --until', async () => {
@@ -186,7 +224,6 @@ await describeWith(
       const revert = async (words: readonly string[]): Promise<readonly string[]> => {
         const result = await bed.run(...words, '--yes');
         expect(result).toMatchObject({ code: 0 });
-        expect(result.stderr).not.toContain('this plan lacks the rest');
         return findCommands(result.stdout)[0]!.words;
       };
       const undoRestore = await revert([...selection, 'deletions']);

@@ -136,7 +136,8 @@ const ROWS: readonly Incident[] = [
     mistake: ({ kubectl }) =>
       kubectl('apply', ...buildConfigMaps(1), ...buildAccess('mesh', 'mesh-test', 'pods')),
     async repair({ bed, kubectl, revert }) {
-      const { stdout } = await revert(0);
+      const { stdout, stderr } = await revert(0);
+      expect((stderr + stdout).match(/These other changes/g)).toHaveLength(1);
       expect(await kubectl('auth can-i list services --as system:serviceaccount:mesh:default')).toBe('yes\n');
       expect(stdout).toMatch(
         /These other changes of the same time stay.*\n.*namespace\/mesh: configmap page-0 created\n/,

@@ -428,8 +428,11 @@ export const INCIDENTS: readonly Incident[] = [
     deploy: ({ kubectl }) => kubectl('apply', buildDeployment('web', 1), ...buildConfigMaps(2)),
     mistake: ({ kubectl }) => kubectl('delete', buildDeployment('web', 1), ...buildConfigMaps(2)),
     store: ({ bed }) => bed.compact().then(() => bed.backUp()),
-    repair: async ({ revert }) =>
-      expect((await revert(0)).stderr).toContain('the change log does not cover revisions'),
+    async repair({ revert }) {
+      await revert(5, '--dry-run');
+      expect((await revert(5)).stdout).toMatch(/Restored, but check:\n.*plain\/page-0: .* may be outdated/);
+      await revert(0);
+    },
     deployAgain: ({ kubectl }) => kubectl('apply', buildDeployment('web', 2), ...buildConfigMaps(2)),
   },
 ];

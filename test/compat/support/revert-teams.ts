@@ -35,6 +35,12 @@ const IDENTITIES: readonly Identity[] = [
   },
 ];
 
+/** No pod ever becomes ready, so a rolling update would never finish. */
+function buildApplication(name: string, version: number): object {
+  const deployment = buildDeployment(name, version) as { spec: object };
+  return { ...deployment, spec: { ...deployment.spec, strategy: { type: 'Recreate' } } };
+}
+
 function createTeam(bed: RevertBed, { name, namespace, scope, annotations, helm }: Identity): Team {
   const { client } = bed.kube;
   const deployments = `/apis/apps/v1/namespaces/${namespace}/deployments`;
@@ -52,7 +58,7 @@ function createTeam(bed: RevertBed, { name, namespace, scope, annotations, helm 
         { data: { name } },
         { annotations },
       );
-      const deployment = { ...buildDeployment(name, version), metadata: { name, annotations } };
+      const deployment = { ...buildApplication(name, version), metadata: { name, annotations } };
       if (exists && action === 'scale')
         return [
           () =>
@@ -75,7 +81,7 @@ function createTeam(bed: RevertBed, { name, namespace, scope, annotations, helm 
           remove,
           () =>
             client.create(deployments, {
-              ...buildDeployment(`${name}-${version}`, version),
+              ...buildApplication(`${name}-${version}`, version),
               metadata: { name, annotations },
             }),
         ];

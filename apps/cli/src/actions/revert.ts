@@ -20,8 +20,10 @@ import {
   type IncidentChanges,
   type KubeApi,
   listBursts,
+  mayOutlastBackup,
   type Period,
   planRevert,
+  readLiveRevision,
   readObjectChanges,
   resolveDeletionIncident,
   resolvePeriod,
@@ -52,6 +54,7 @@ import {
   type Revert,
   toRevertDocument,
 } from '../revert/format-revert.ts';
+import { expectsRevision, hasRevision, waitForBackup } from '../revert/wait-for-backup.ts';
 import { loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
@@ -69,7 +72,7 @@ export const revert: Action<typeof revertOptions> = async (invocation) => {
   try {
     return await withStore(invocation, 'decrypt', async (store, ring) => {
       const { cluster } = await findNamedSnapshot(store, ring, 'latest', options.cluster);
-      const catalog = await readRestorePoints(cluster, signal);
+      let catalog = await readRestorePoints(cluster, signal);
       const resolveAlert = async (id: string): Promise<Period> =>
         resolveDeletionIncident(
           cluster,
@@ -77,19 +80,9 @@ export const revert: Action<typeof revertOptions> = async (invocation) => {
           id,
           ((await readPolicy(cluster)).policy ?? DEFAULT_POLICY).massDeletion,
         );
-      const period =
-        typeof incident === 'string'
-          ? await resolveAlert(incident)
-          : resolvePeriod(catalog, incident ?? options);
-      [...catalog.warnings, ...period.warnings].forEach(report.warn);
-      if (period.startsEarly === true && !listsBursts && options.yes === true && options.dryRun !== true)
-        throw new RevertError(
-          'revert.not-stored',
-          'the period begins much earlier than --since, so --yes does not confirm it',
-          {
-            advice: `Review the plan with --dry-run. To revert all of it, give the range ${period.from}..${period.to} in place of the times.`,
-          },
-        );
+      const resolveIncident = async (): Promise<Period> =>
+        typeof incident === 'string' ? resolveAlert(incident) : resolvePeriod(catalog, incident ?? options);
+      let period = await resolveIncident();
       const latest = catalog.intactSnapshots.at(-1)!;
       const openSnapshot = (id: string) =>
         openNamedSnapshot(store, ring, id, latest.cluster, report.warn, 'look');
@@ -100,6 +93,31 @@ export const revert: Action<typeof revertOptions> = async (invocation) => {
         const decryptor = await loadValueDecryptor(withKeys, options.encryptionConfig, signal);
         return work({ view: await viewSnapshot(snapshot, { revision, signal }), decryptor });
       };
+      const namespaces = listSelectedNamespaces(options);
+      const liveRevision =
+        api !== undefined && mayOutlastBackup(period) ? await readLiveRevision(api, namespaces) : undefined;
+      if (liveRevision !== undefined && expectsRevision(catalog, liveRevision)) {
+        // The backup would never reach the revision of another cluster.
+        const mustWait = await withHistory(period, withSource, async (history) => {
+          await findClusterPrefixes(history, api!, namespaces);
+          return mayOutlastBackup(history.period);
+        });
+        if (mustWait) {
+          report.note(`waiting until continuous backup has stored revision ${liveRevision}`);
+          catalog = await waitForBackup(cluster, liveRevision, { timeoutMs: options.wait, signal });
+          period = await resolveIncident();
+        }
+      }
+      const isBackupCurrent = liveRevision !== undefined && hasRevision(catalog, liveRevision);
+      [...catalog.warnings, ...period.warnings].forEach(report.warn);
+      if (period.startsEarly === true && !listsBursts && options.yes === true && options.dryRun !== true)
+        throw new RevertError(
+          'revert.not-stored',
+          'the period begins much earlier than --since, so --yes does not confirm it',
+          {
+            advice: `Review the plan with --dry-run. To revert all of it, give the range ${period.from}..${period.to} in place of the times.`,
+          },
+        );
       const findAlerts: AlertFinder = (changes, prefixes) =>
         findRevertedAlerts(cluster, latest.cluster, period, changes, async (id) =>
           withHistory(await resolveAlert(id), withSource, async (history) => {
@@ -133,7 +151,7 @@ export const revert: Action<typeof revertOptions> = async (invocation) => {
             );
           return api === undefined
             ? printBursts(history, invocation)
-            : planAndWrite(api, cluster, history, findAlerts, invocation);
+            : planAndWrite(api, cluster, history, { findAlerts, isBackupCurrent }, invocation);
         }),
       );
     });
@@ -174,6 +192,10 @@ function toSelection({ scope, namespace, kind, name, label, by }: RevertInvocati
   return { scopes: scope, namespaces: namespace, kinds: kind, names: name, labels: label, authors: by };
 }
 
+function listSelectedNamespaces({ namespace, scope }: RevertInvocation['options']): string[] {
+  return [...namespace, ...scope.flatMap((each) => findScopeNamespace(each) ?? [])];
+}
+
 const NEWER_MISTAKE_ADVICE =
   'If the mistake is newer, wait for continuous backup to store it. Without a follower, run `etcd-kloset backup`.';
 
@@ -181,7 +203,7 @@ function isNarrowed(options: RevertInvocation['options']): boolean {
   return SELECTORS.some((name) => options[name].length > 0);
 }
 
-function adviseOnEmptyIncident(options: RevertInvocation['options'], { endOfBackup }: Period): string {
+function adviseOnEmptyIncident(options: RevertInvocation['options'], mayBeNewer: boolean): string {
   const selectors = SELECTORS.filter((name) => options[name].length > 0).map((name) =>
     name === 'label' ? '--label' : `--${name} ${options[name].join(',')}`,
   );
@@ -190,7 +212,7 @@ function adviseOnEmptyIncident(options: RevertInvocation['options'], { endOfBack
       ? []
       : [`Check the selection, because no change matches ${selectors.join(' ')}.`]),
     'Objects that controllers recreate are left out.',
-    ...(endOfBackup === undefined ? [] : [NEWER_MISTAKE_ADVICE]),
+    ...(mayBeNewer ? [NEWER_MISTAKE_ADVICE] : []),
   ].join(' ');
 }
 
@@ -272,15 +294,12 @@ async function planAndWrite(
   api: KubeApi,
   cluster: Cluster,
   history: History,
-  findAlerts: AlertFinder,
+  { findAlerts, isBackupCurrent }: { readonly findAlerts: AlertFinder; readonly isBackupCurrent: boolean },
   invocation: RevertInvocation,
 ): Promise<ExitCode> {
   const { options, report, signal } = invocation;
   const { period } = history;
-  const namespaces = [
-    ...options.namespace,
-    ...options.scope.flatMap((scope) => findScopeNamespace(scope) ?? []),
-  ];
+  const namespaces = listSelectedNamespaces(options);
   const prefixes = await findClusterPrefixes(history, api, namespaces);
   const hasScope = options.scope.length > 0;
   const location = copyLocationOptions(invocation);
@@ -310,7 +329,7 @@ async function planAndWrite(
     throw new RevertError(
       'revert.nothing',
       `the backup has no change to the selected objects after revision ${period.from}, up to revision ${period.to} at ${formatTime(period.findWriteTime(period.to).toISOString())}`,
-      { advice: adviseOnEmptyIncident(options, period) },
+      { advice: adviseOnEmptyIncident(options, period.endOfBackup !== undefined && !isBackupCurrent) },
     );
   const plan = await planRevert(api, incidentChanges, {
     overwriteConflicts: options.overwriteConflicts === true,
@@ -323,23 +342,19 @@ async function planAndWrite(
     period,
     incidentChanges,
     plan: { ...plan, warnings: [...exclusionWarnings, ...plan.warnings] },
+    lacksNewestWrites: mayOutlastBackup(period) && !isBackupCurrent,
     showsDiff: options.diff === true,
     reportsKeptObjects: hasScope,
     related: inScope,
     isTerminal: report.isTerminal,
     hasEncryptionConfig: options.encryptionConfig.length > 0,
   };
-  // A range and --until state where the incident ends.
-  const hasOpenEnd =
-    period.deletions !== undefined || (options.since !== undefined && options.until === undefined);
-  if (period.endOfBackup !== undefined && hasOpenEnd && !hasScope)
-    report.warn(
-      `the backup ends at ${formatTime(period.endOfBackup.toISOString())}. If the mistake went on after that, this plan lacks the rest`,
-    );
   plan.warnings.forEach(report.warn);
   const isDryRun = options.dryRun === true;
   if (!isDryRun && hasWrites(plan)) {
-    await requireUserConfirmation(invocation, formatPlan(result), 'revert.not-agreed');
+    // The result lists the other entries too, so the plan has them only if they can still change the decision.
+    const planText = formatPlan(options.yes === true ? { ...result, related: undefined } : result);
+    await requireUserConfirmation(invocation, planText, 'revert.not-agreed');
     await recordAccess(cluster, { action: 'restore', detail: 'revert', revision: period.from }, report);
     const toUndoCommand = (writes: RevertOutcome['writes']): string | undefined =>
       writes && buildUndoCommand(writes, location);

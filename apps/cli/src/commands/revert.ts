@@ -50,7 +50,7 @@ export const revertOptions = {
   yes: confirmationFlag('do not ask for confirmation'),
   wait: valueOption(
     'DURATION',
-    'how long to wait for a webhook, a definition, a finalizer or the binding of a claim (default: 1m)',
+    'how long to wait for continuous backup (default: 5m), and for a webhook, a definition, a finalizer, pods or the binding of a claim (default: 1m)',
     duration,
     {
       commandLineOnly: true,

@@ -26,6 +26,8 @@ export interface Revert {
   /** Absent until the plan has been carried out. */
   readonly outcome?: RevertOutcome | undefined;
   readonly undoCommand?: string | undefined;
+  /** The mistake may have gone on after the end of the backup. */
+  readonly lacksNewestWrites: boolean;
   readonly showsDiff: boolean;
   /** A scope is reverted as a whole, so an object that the incident created and that stays is a difference. */
   readonly reportsKeptObjects: boolean;
@@ -63,6 +65,29 @@ function listWriteProblems({ plan, outcome }: Revert, isWritten: boolean): Remai
     );
 }
 
+/** Lists the objects that may not return as they were. Before the writes, it lists those of the plan. */
+function listDoubtful(revert: Revert): RemainingItem[] {
+  const { plan, outcome } = revert;
+  return [
+    ...plan.steps
+      .filter((step) => isWrite(step) && outcome?.written.has(step.change) !== false)
+      .flatMap(({ change: { place, caveat } }) => (caveat === undefined ? [] : toItem(place, caveat))),
+    ...listWriteProblems(revert, true),
+  ];
+}
+
+function describeNewestWrites({ deletions, from, to, ranges, findWriteTime }: Period): RemainingItem {
+  const last = ranges.at(-1)!.to;
+  const advice =
+    deletions === undefined
+      ? `If the mistake had ended by then, give the range ${from}..${to} in place of the times. Otherwise take a backup first.`
+      : 'Take a backup half a minute after the last deletion or later, and run this command again.';
+  return {
+    object: `the writes after revision ${last}`,
+    reason: `The backup ends at ${formatTime(findWriteTime(last).toISOString())}, and the mistake may have gone on. ${advice}`,
+  };
+}
+
 function listNotRestored(revert: Revert): RemainingItem[] {
   const keyAdvice = revert.hasEncryptionConfig
     ? 'Give the EncryptionConfiguration that the API server used when the value was written.'
@@ -84,12 +109,13 @@ function listNotRestored(revert: Revert): RemainingItem[] {
       ),
     ...listWriteProblems(revert, false),
     ...Array.from(revert.outcome?.differences ?? [], ([{ place }, reason]) => toItem(place, reason)),
+    ...(revert.lacksNewestWrites ? [describeNewestWrites(revert.period)] : []),
   ];
 }
 
 /** Lists what the revert does not restore, or restores only in part. */
 export function listRemaining(revert: Revert): { object: string; reason: string }[] {
-  return [...listNotRestored(revert), ...listWriteProblems(revert, true)];
+  return [...listNotRestored(revert), ...listDoubtful(revert)];
 }
 
 function formatRemaining(title: string, remaining: readonly RemainingItem[], revert: Revert): string[] {
@@ -184,6 +210,7 @@ export function formatPlan(revert: Revert): string {
       : [formatTable([{ title: 'ACTION' }, { title: 'OBJECT' }, { title: 'DETAILS' }], rows)]),
     ...(revert.showsDiff ? ['', ...plan.steps.filter(isWrite).flatMap(formatDiff)] : []),
     `${formatCounts(plan.steps, ['to restore', 'to revert', 'to delete'])}; ${formatCount(revertedCount)} already as before, ${formatCount(incidentChanges.routineCount)} left to controllers`,
+    ...formatRemaining('Will be restored, but check:', listDoubtful(revert), revert),
     ...formatRemaining('Will not be reverted:', listNotRestored(revert), revert),
     ...formatOtherEntries(revert),
   ].join('\n');
@@ -201,7 +228,7 @@ export function formatOutcome(revert: Revert): string {
     ...(undoCommand === undefined
       ? []
       : ['To undo this revert, once the backup has it:', `  ${undoCommand}`]),
-    ...formatRemaining('Restored, but check:', listWriteProblems(revert, true), revert),
+    ...formatRemaining('Restored, but check:', listDoubtful(revert), revert),
     ...formatRemaining('Not restored:', listNotRestored(revert), revert),
     ...formatOtherEntries(revert),
   ].join('\n');

@@ -149,7 +149,12 @@ export class SimulatedKubernetes {
           selector: { matchLabels: labels },
           template: { metadata: { labels }, spec: { containers } },
         },
-        status: { replicas: REPLICAS, readyReplicas: REPLICAS, observedGeneration: release + 1 },
+        status: {
+          replicas: REPLICAS,
+          updatedReplicas: REPLICAS,
+          readyReplicas: REPLICAS,
+          observedGeneration: release + 1,
+        },
       },
     );
     this.#storeHelmRelease(namespace, name, release + 1, image);

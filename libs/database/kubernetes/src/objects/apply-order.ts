@@ -16,7 +16,7 @@ const ORDER = [
   ],
   ...['CustomResourceDefinition', 'SecurityContextConstraints', 'PodSecurityPolicy'],
   ...['ServiceAccount', 'ClusterRole', 'ClusterRoleBinding', 'Role', 'RoleBinding'],
-  ...['ResourceQuota', 'LimitRange', 'NetworkPolicy', 'PodDisruptionBudget'],
+  ...['LimitRange', 'NetworkPolicy', 'PodDisruptionBudget'],
   ...[
     'Secret',
     'ConfigMap',
@@ -26,18 +26,13 @@ const ORDER = [
     'Endpoints',
     'EndpointSlice',
   ],
-  ...[
-    'DaemonSet',
-    'StatefulSet',
-    'Deployment',
-    'DeploymentConfig',
-    'ReplicationController',
-    'ReplicaSet',
-    'Pod',
-  ],
+  // A workload adopts the objects that exist already, and would otherwise create them a second time.
+  ...['ControllerRevision', 'Pod', 'ReplicaSet', 'ReplicationController'],
+  ...['DaemonSet', 'StatefulSet', 'Deployment', 'DeploymentConfig'],
   ...['CronJob', 'Job', 'HorizontalPodAutoscaler', 'Ingress', 'Route'],
   // By this point the operators are running, and so are the servers behind API services and webhooks.
-  ...['*', 'APIService', 'ValidatingAdmissionPolicy', 'ValidatingAdmissionPolicyBinding'],
+  // A quota would reject the objects that had exceeded it.
+  ...['*', 'ResourceQuota', 'APIService', 'ValidatingAdmissionPolicy', 'ValidatingAdmissionPolicyBinding'],
   ...['MutatingAdmissionPolicy', 'MutatingAdmissionPolicyBinding'],
   ...['MutatingWebhookConfiguration', 'ValidatingWebhookConfiguration'],
 ];

@@ -48,7 +48,7 @@ status: { replicas: 3 }`),
         name: 'web-5d',
         namespace: 'shop',
         labels: { app: 'web' },
-        annotations: { 'example.com/team': 'shop' },
+        annotations: { 'deployment.kubernetes.io/revision': '4', 'example.com/team': 'shop' },
         finalizers: ['resources-finalizer.argocd.argoproj.io'],
       },
       spec: { replicas: 3, template: { metadata: { labels: { app: 'web' } } } },
@@ -152,6 +152,22 @@ spec:
     initContainers: [{ name: 'init' }],
     volumes: [{ name: 'data', emptyDir: {} }],
   });
+});
+
+it('keeps the node and the node ports that a client has chosen', () => {
+  const toSpec = (kind: string, managed: string, spec: string): unknown =>
+    manifest(
+      `{ apiVersion: v1, kind: ${kind}, metadata: { managedFields: [{ fieldsV1: { 'f:spec': ${managed} } }] }, spec: ${spec} }`,
+    )['spec'];
+  expect(toSpec('Pod', "{ 'f:nodeName': {} }", '{ nodeName: a }')).toEqual({ nodeName: 'a' });
+  expect(toSpec('Pod', "{ 'f:hostname': {} }", '{ nodeName: a }')).toEqual({});
+  expect(
+    toSpec(
+      'Service',
+      `{ 'f:healthCheckNodePort': {}, 'f:ports': { 'k:{"port":80,"protocol":"TCP"}': { 'f:nodePort': {} } } }`,
+      '{ healthCheckNodePort: 3, ports: [{ port: 80, nodePort: 1 }, { port: 81, nodePort: 2 }] }',
+    ),
+  ).toEqual({ healthCheckNodePort: 3, ports: [{ port: 80, nodePort: 1 }, { port: 81 }] });
 });
 
 it('a Job loses its generated selector but keeps a manual one, with a remark that it runs again', () => {

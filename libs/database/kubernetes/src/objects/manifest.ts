@@ -139,9 +139,6 @@ const SET_BY_SERVER =
  */
 const INTERNAL_ANNOTATIONS = [
   LAST_APPLIED,
-  ...['revision', 'revision-history', 'desired-replicas', 'max-replicas'].map(
-    (name) => `deployment.kubernetes.io/${name}`,
-  ),
   'deprecated.daemonset.template.generation',
   ...['pv.kubernetes.io/bind-completed', 'pv.kubernetes.io/bound-by-controller'],
   'volume.kubernetes.io/selected-node',
@@ -151,6 +148,11 @@ const INTERNAL_ANNOTATIONS = [
   'endpoints.kubernetes.io/last-change-trigger-time',
   'kubernetes.io/service-account.uid',
 ];
+
+/** A ReplicaSet keeps these, because they give its Deployment the order of its revisions. */
+const ROLLOUT_ANNOTATIONS = ['revision', 'revision-history', 'desired-replicas', 'max-replicas'].map(
+  (name) => `deployment.kubernetes.io/${name}`,
+);
 
 /**
  * The finalizers that belong to a running deletion or Job. All others are kept: a manifest without a protective finalizer
@@ -178,6 +180,8 @@ function cleanMetadata(mutableManifest: Draft, removedFieldPaths: string[], rema
     );
   }
   deleteNestedFields(metadata, 'annotations', INTERNAL_ANNOTATIONS);
+  if (mutableManifest['kind'] !== 'ReplicaSet')
+    deleteNestedFields(metadata, 'annotations', ROLLOUT_ANNOTATIONS);
   filterListField(metadata, 'finalizers', (name) => !TRANSIENT_FINALIZERS.has(name));
 }
 
@@ -238,8 +242,20 @@ const RULES: Readonly<Record<string, (work: CleanupContext) => void>> = {
   'CustomResourceDefinition.apiextensions.k8s.io': cleanCrd,
 };
 
+/** Whether a client has set a field of the spec. No manager owns what the scheduler or the API server assigns. */
+function isSetByClient(object: JsonObject, ...managedPath: readonly string[]): boolean {
+  const entries = getAtPath(object, 'metadata', 'managedFields');
+  return (
+    Array.isArray(entries) &&
+    (entries as readonly Json[]).some(
+      (entry) => getAtPath(entry, 'fieldsV1', 'f:spec', ...managedPath) !== undefined,
+    )
+  );
+}
+
 function cleanService({
   mutableManifest,
+  object,
   removed: removedFieldPaths,
   remarks,
   recreate: allocationsToRecreate,
@@ -255,29 +271,32 @@ function cleanService({
       'The Service keeps its cluster IP. If the API server rejects it, remove spec.clusterIP and spec.clusterIPs (--recreate addresses) to get a new one.',
     );
   }
-  delete spec['healthCheckNodePort'];
+  const isChosen = (...managedPath: readonly string[]): boolean =>
+    !allocationsToRecreate.includes('addresses') && isSetByClient(object, ...managedPath);
+  if (!isChosen('f:healthCheckNodePort')) delete spec['healthCheckNodePort'];
   // Keep the node ports of a NodePort Service, because external clients depend on them. The node ports of a load
-  // balancer are an internal detail.
+  // balancer are an internal detail, unless a client has chosen them.
   if (spec['type'] === 'NodePort') return;
   let hadNodePorts = false;
   for (const port of getListField(spec, 'ports')) {
+    const portKey = `k:${toJson({ port: port['port'] ?? null, protocol: port['protocol'] ?? 'TCP' })}`;
+    if (isChosen('f:ports', portKey, 'f:nodePort')) continue;
     hadNodePorts ||= port['nodePort'] !== undefined;
     delete port['nodePort'];
   }
   if (hadNodePorts) removedFieldPaths.push('spec.ports.nodePort');
 }
 
-const SET_FOR_PODS = 'nodeName priority preemptionPolicy overhead ephemeralContainers serviceAccount'.split(
-  ' ',
-);
+const SET_FOR_PODS = 'priority preemptionPolicy overhead ephemeralContainers serviceAccount'.split(' ');
 const TOKENS = '/var/run/secrets/kubernetes.io/serviceaccount';
 const TOKEN_VOLUME = /^kube-api-access-[a-z0-9]{5}$|-token-[a-z0-9]{5}$/;
 
-function cleanPod({ mutableManifest }: CleanupContext): void {
+function cleanPod({ mutableManifest, object }: CleanupContext): void {
   const spec = getObjectField(mutableManifest, 'spec');
   if (spec === undefined) return;
   // Remove the fields that the scheduler and admission plugins set again, because they reject values that differ from their own.
   deleteFields(spec, SET_FOR_PODS);
+  if (!isSetByClient(object, 'f:nodeName')) delete spec['nodeName'];
   const tokenVolumeNames = new Set<string>();
   for (const container of [...getListField(spec, 'initContainers'), ...getListField(spec, 'containers')])
     filterListField(container, 'volumeMounts', (mount) => {

@@ -22,6 +22,8 @@ import {
 } from './history.ts';
 import { type FoundChanges, type ObjectChange } from './object-changes.ts';
 
+type KeyVersion = Pick<ObjectChange, 'key' | 'place' | 'version'>;
+
 /**
  * Adds the contents of each deleted Namespace and definition, and the dependents of each deleted owner.
  *
@@ -38,14 +40,21 @@ export async function addCascades(
   const changes = new Map(found.changes.map((change) => [change.key, change]));
   const unreadable = new Map(found.unreadable.map((each) => [each.key, each]));
   const routine = new Map(found.routine.map((each) => [each.key, each]));
-  const add = ({ key, place }: KeyHistory, stored: StoredObject): void => {
-    if (changes.get(key)?.type === 'deleted' || isTerminating(stored.object)) return;
-    if (stored.object === undefined) unreadable.set(key, { key, place, problem: stored.problem });
+  const add = ({ key, place, version }: KeyVersion, stored: StoredObject): void => {
+    const known = changes.get(key);
+    if (isTerminating(stored.object)) return;
+    if (known?.type === 'deleted') {
+      // Kubernetes may have deleted the pods of a workload first, so its last version no longer shows them.
+      const isSame = getMetadata(stored.object, 'uid') === getMetadata(known.before, 'uid');
+      if (stored.object !== undefined && isSame && version!.revision < known.version!.revision)
+        changes.set(key, { ...known, before: stored.object, unknownFields: stored.unknownFields, version });
+    } else if (stored.object === undefined)
+      unreadable.set(key, { key, place, problem: stored.problem, deletedVersion: version });
     else if (isRoutineChange('deleted', place, stored.object) && !belongsToOperator(stored.object))
       routine.set(key, { key, place });
     else {
       const { object: before, unknownFields } = stored;
-      changes.set(key, { key, place, type: 'deleted', before, after: undefined, unknownFields });
+      changes.set(key, { key, place, type: 'deleted', before, after: undefined, unknownFields, version });
       routine.delete(key);
     }
   };
@@ -90,7 +99,7 @@ export async function addCascades(
       (namespaces.has(place.namespace) || (namespaces.has(undefined) && changedKeys.has(key))),
   );
   const start = [...deletionStarts.values()].reduce((a, b) => Math.min(a, b));
-  const dependents = new Map<string, [KeyHistory, StoredObject][]>();
+  const dependents = new Map<string, [KeyVersion, StoredObject][]>();
   await readObjects(
     neighbours,
     (each) => findVersionAt(each, start),
@@ -125,13 +134,14 @@ function belongsToOperator(object: JsonObject): boolean {
 async function readObjects(
   keys: readonly KeyHistory[],
   chooseVersion: (history: KeyHistory) => Version | undefined,
-  receive: (history: KeyHistory, stored: StoredObject) => void,
+  receive: (keyVersion: KeyVersion, stored: StoredObject) => void,
 ): Promise<void> {
   for (const batch of iterateBatches(keys, (each) => [chooseVersion(each)])) {
     const objects = await readVersions(batch.map(chooseVersion));
     for (const each of batch) {
-      const stored = objects.get(chooseVersion(each));
-      if (stored !== undefined) receive(each, stored);
+      const version = chooseVersion(each);
+      const stored = objects.get(version);
+      if (stored !== undefined) receive({ key: each.key, place: each.place, version }, stored);
     }
   }
 }

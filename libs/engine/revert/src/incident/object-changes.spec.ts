@@ -283,6 +283,13 @@ describe('a deleted namespace', () => {
     );
   });
 
+  it('has its objects as they were before its deletion began, also if the alert has seen them go', async () => {
+    const writes = [deletion, put('apps/a/x', 2), remove('apps/a/x')];
+    expect((await read([put('namespaces/a'), put('apps/a/x')], writes, {}, ALERT))[1]).toBe(
+      'deleted apps/a/x 1 -',
+    );
+  });
+
   it('keeps the state of an object that is terminating now', async () => {
     expect(
       (await read([put('namespaces/a'), put('apps/a/x')], [deletion, put('apps/a/x', 2, MARKED)]))[1],

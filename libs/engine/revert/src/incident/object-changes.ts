@@ -29,8 +29,10 @@ import {
   type StoredObject,
   type Version,
 } from './history.ts';
+import { flagMissingVersions } from './missing-versions.ts';
 import { listNeededClaims } from './needed-claims.ts';
 import { type Period } from './period.ts';
+import { addRolloutParts } from './rollout-parts.ts';
 import { isolateWrites, listVersionsOfSpan, listWrites } from './writes.ts';
 
 export interface ObjectChange {
@@ -45,6 +47,12 @@ export interface ObjectChange {
   readonly unknownFields: readonly string[];
   /** The incident has not deleted this claim, but a workload needs it. It counts only if it is gone. */
   readonly isOnlyNeeded?: boolean | undefined;
+  /** The stored version that has `before`. */
+  readonly version?: Version | undefined;
+  /** The key of the workload that adopts this ReplicaSet, ControllerRevision or pod of its unfinished rollout. */
+  readonly partOf?: string | undefined;
+  /** A sentence about why the restored object may not be as it was. */
+  readonly caveat?: string | undefined;
 }
 
 export interface IncidentChanges {
@@ -53,6 +61,8 @@ export interface IncidentChanges {
     readonly key: string;
     readonly place: ObjectKey;
     readonly problem: string;
+    /** The stored version before a deletion, if it cannot be read. */
+    readonly deletedVersion?: Version | undefined;
   }[];
   /** The number of objects that are left to their controllers. */
   readonly routineCount: number;
@@ -117,7 +127,12 @@ export async function readObjectChanges(history: History, selection: Selection):
       if (period.deletions !== undefined && !isDeleted) continue;
       const problem = before?.problem ?? after?.problem;
       if (problem !== undefined) {
-        found.unreadable.push({ key, place, problem });
+        found.unreadable.push({
+          key,
+          place,
+          problem,
+          deletedVersion: isDeleted ? versions.before : undefined,
+        });
         continue;
       }
       // The backup may know a deleted object only in its terminating state.
@@ -141,6 +156,7 @@ export async function readObjectChanges(history: History, selection: Selection):
         before: before?.object,
         after: after?.object,
         unknownFields: before?.object === undefined ? [] : before.unknownFields,
+        version: versions.before,
       });
       if (type !== 'deleted' || !isDeleted) continue;
       const start = versions.versions[versions.versions.indexOf(versions.before!) + 1]!.revision - 1;
@@ -175,10 +191,12 @@ export async function readObjectChanges(history: History, selection: Selection):
     (change) =>
       selected.has(change) || (change.type === 'deleted' && required.has(formatContainerId(change.place))),
   );
+  const completed = await addRolloutParts(history, flagMissingVersions(history, included));
+  const partKeys = new Set(completed.flatMap(({ key, partOf }) => (partOf === undefined ? [] : key)));
   return {
-    changes: [...included, ...(await listNeededClaims(history, included))],
+    changes: [...completed, ...(await listNeededClaims(history, included))],
     unreadable: unreadable.filter(isSelectedKey),
-    routineCount: routine.filter(isSelectedKey).length,
+    routineCount: routine.filter((object) => isSelectedKey(object) && !partKeys.has(object.key)).length,
     // A deleted namespace or definition returns with all its objects, however new they are.
     excluded: excluded.filter((object) => isSelectedKey(object) && !changedKeys.has(object.key)),
   };

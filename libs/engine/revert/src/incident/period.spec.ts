@@ -1,7 +1,7 @@
 import { clusterByName, encodeKeyGroups, type SegmentOutline } from '@etcd-kloset/kloset';
 import { createMemoryStorage, newStore } from '@etcd-kloset/kloset/testing';
 import { at, buildCatalog, segment, snapshot } from '../spec-support/build-catalog.ts';
-import { resolveDeletionIncident, resolvePeriod } from './period.ts';
+import { mayOutlastBackup, resolveDeletionIncident, resolvePeriod } from './period.ts';
 
 /** A snapshot at revision 10 an hour before noon, and a segment with one write at each of these seconds after noon. */
 const withWrites = (...seconds: number[]) => buildCatalog([snapshot(10, -3600)], [segment(10, seconds)]);
@@ -68,6 +68,21 @@ describe('a period with --since', () => {
     });
     expect(resolvePeriod(catalog, {})).toMatchObject({ from: 10, warnings: [] });
   });
+});
+
+it('a mistake may outlast the backup unless its period ends within it', () => {
+  const requests = [
+    { since: at(0) },
+    { since: at(0), until: at(10) },
+    { since: at(0), until: at(9) },
+    { from: 10, to: 12 },
+  ];
+  expect(requests.map((request) => mayOutlastBackup(resolvePeriod(withWrites(5, 9), request)))).toEqual([
+    true,
+    true,
+    false,
+    false,
+  ]);
 });
 
 it('the default period is the last hour that the backup has, without a warning about its start', () => {

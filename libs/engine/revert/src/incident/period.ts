@@ -44,11 +44,18 @@ export interface Period {
     | undefined;
   /** The time of the newest stored write, if it follows the period so closely that the incident may have continued. */
   readonly endOfBackup: Date | undefined;
+  /** The period was requested up to a time that the backup does not reach. */
+  readonly endsWithBackup?: boolean | undefined;
   readonly warnings: readonly string[];
 }
 
 /** The longest pause between two writes of one action. */
 export const MAX_PAUSE_MS = 30_000;
+
+/** Whether writes after the end of the backup would belong to the incident. A range of revisions states its end. */
+export function mayOutlastBackup({ deletions, endOfBackup, endsWithBackup }: Period): boolean {
+  return deletions === undefined ? endsWithBackup === true : endOfBackup !== undefined;
+}
 
 /** Without `since`, the period is the last hour that the backup has. */
 type PeriodRequest =
@@ -76,6 +83,7 @@ export function resolvePeriod(catalog: RestorePointCatalog, request: PeriodReque
   return {
     ...period,
     startsEarly,
+    endsWithBackup: request.until === undefined || request.until > timeline.findWriteTime(timeline.last),
     warnings: [
       ...(startsEarly
         ? [

@@ -20,6 +20,7 @@ import {
   isTerminating,
   listOwnerUids,
 } from '../objects/object-fields.ts';
+import { updatesOnDelete } from '../objects/workloads.ts';
 import { hasStatus } from '../revert-error.ts';
 import { mayDelete, type Step } from './plan-step.ts';
 
@@ -61,7 +62,7 @@ function mayOwnPods({ live, change }: Step): boolean {
   );
 }
 
-function rollsOut({ live, edits }: Step): boolean {
+export function rollsOut({ live, edits }: Step): boolean {
   return (
     isKind(live, ...ADOPTING_KINDS) && edits.some(({ path }) => path[0] === 'spec' && path[1] === 'template')
   );
@@ -116,7 +117,7 @@ function mayHaveStuckPods(step: Step): boolean {
 function reportStuckPods(step: Step, pods: readonly JsonObject[] = []): string[] {
   const { live } = step;
   if (!mayHaveStuckPods(step)) return [];
-  const isManual = getAtPath(live, 'spec', 'updateStrategy', 'type') === 'OnDelete';
+  const isManual = updatesOnDelete(live);
   const blocksRollout = (pod: JsonObject): boolean =>
     getAtPath(live, 'spec', 'podManagementPolicy') !== 'Parallel' &&
     !getList(pod, 'status', 'conditions').some(({ type, status }) => type === 'Ready' && status === 'True');

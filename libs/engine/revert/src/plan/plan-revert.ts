@@ -40,6 +40,7 @@ import {
   type Step,
   type StepOptions,
 } from './plan-step.ts';
+import { planRollouts } from './rollouts.ts';
 import { listAddressNotices } from './service-addresses.ts';
 import { keepServicesConnected } from './service-selectors.ts';
 import { getReclaimPolicy, getVolumeName, planVolumes, type VolumePlan } from './volumes.ts';
@@ -104,7 +105,7 @@ export async function planRevert(
       !replacedVolumes.has(change.place.name!),
   );
   const bindingPlan = await planBindings(api, possibleSteps, options);
-  const steps = (await planDisruptions(api, bindingPlan.steps)).map(reportBlockedDeletion);
+  const steps = planRollouts(await planDisruptions(api, bindingPlan.steps)).map(reportBlockedDeletion);
   const volumesToRetain = new Map(volumePlan.volumesToRetain.map((each) => [each.name, each]));
   for (const volume of bindingPlan.releasedVolumes) {
     const [name, policy] = [getMetadata(volume, 'name'), getReclaimPolicy(volume)];
@@ -270,6 +271,7 @@ export function describeStep(
   const object = (change.before ?? change.after)!;
   if (action === 'finish') return ['an earlier run has not restored its owners and field managers'];
   if (action === 'create') {
+    if (change.partOf !== undefined) return ['so that its workload has the pods that it had'];
     if (plan.addressNotices.has(change.key)) return [plan.addressNotices.get(change.key)!];
     if (isKind(object, 'Job.batch'))
       return [

@@ -100,7 +100,7 @@ export function planStep(change: ObjectChange, live: JsonObject | undefined, opt
   if (live === undefined)
     return isRunToCompletion(change.before!)
       ? skipStep(subject, 'It is a Pod that runs to completion, so restoring it would run it again.')
-      : { ...skipStep(subject), action: 'create', restoresOwners: true };
+      : { ...skipStep(subject), action: 'create', restoresOwners: change.partOf === undefined };
   if (isTerminating(live)) return skipStep(subject, adviseOnTerminating('It', live));
   return planUpdate(change, live, options);
 }
@@ -120,7 +120,9 @@ function planUpdate(
   const isUnfinished = hasManager(live, (name) => name === UNFINISHED_MANAGER);
   const isDeletion = change.type === 'deleted';
   if (isDeletion && isUnfinished)
-    return { ...skipStep({ change, live }), action: 'finish', restoresOwners: true };
+    return { ...skipStep({ change, live }), action: 'finish', restoresOwners: change.partOf === undefined };
+  // The controller of its workload owns it now.
+  if (change.partOf !== undefined) return skipStep({ change, live });
   // The deletion of its owner or its Namespace has spared this object.
   if (isDeletion && getMetadata(before, 'uid') === getMetadata(live, 'uid'))
     return skipStep({ change, live });

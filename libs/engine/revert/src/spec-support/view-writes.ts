@@ -24,7 +24,7 @@ export function viewWrites(
       createRevision,
       isDeleted: value === undefined,
       valueSize: 1,
-      version: 1,
+      version: earlier.filter((each) => each.modRevision >= createRevision).length + 1,
       lease: 0n,
     };
     values.set(version, value);

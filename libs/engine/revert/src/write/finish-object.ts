@@ -1,6 +1,7 @@
 /* The second write to an object. It can be repeated, and its last request removes the mark of an unfinished object. */
 import { getAtPath, getStringAtPath, type JsonObject } from '@etcd-kloset/kubernetes';
 import { UNFINISHED_MANAGER } from '../cluster/kube-api.ts';
+import { findAdmissionRule } from '../objects/admission-rules.ts';
 import { hasManager, returnFields } from '../objects/field-managers.ts';
 import {
   getFields,
@@ -14,7 +15,7 @@ import {
 import { buildObjectPath, type Step } from '../plan/plan-step.ts';
 import { RevertError } from '../revert-error.ts';
 import { bindVolume } from './bind-volume.ts';
-import { editObject, type WriteContext } from './write-context.ts';
+import { editObject, MAX_ATTEMPTS, pause, RETRY_MS, type WriteContext } from './write-context.ts';
 
 export async function finishObject(context: WriteContext, step: Step, written: JsonObject): Promise<void> {
   const { api } = context;
@@ -26,13 +27,7 @@ export async function finishObject(context: WriteContext, step: Step, written: J
   const isRestored = step.change.type === 'deleted';
   const ownerReferences = step.restoresOwners ? await findOwnerReferences(context, step) : undefined;
   const isRestoredJob = isRestored && isKind(before, 'Job.batch');
-  const object =
-    isRestoredJob && isFinishedJob(before) && !isFinishedJob(written)
-      ? await editObject(api, `${path}/status`, written, (job) => ({
-          ...job,
-          status: getFields(before, 'status'),
-        }))
-      : written;
+  const object = isRestored ? await completeRestoredObject(context, step, written) : written;
   const wasSuspended = getAtPath(before, 'spec', 'suspend') === true;
   await editObject(api, path, object, (current) => {
     const finished = withFields(current, 'metadata', {
@@ -50,6 +45,51 @@ export async function finishObject(context: WriteContext, step: Step, written: J
       step,
       'It had not finished, and is suspended so that it does not run again. Set spec.suspend to false to run it.',
     );
+}
+
+/** Writes what the creation of an object cannot set, or what was suspended since. */
+async function completeRestoredObject(
+  context: WriteContext,
+  { change, action }: Step,
+  written: JsonObject,
+): Promise<JsonObject> {
+  const [before, path] = [change.before!, buildObjectPath(change)];
+  const rule = findAdmissionRule(before);
+  if (action !== 'update' && rule?.isSuspended(written) === true)
+    return editObject(context.api, path, written, (live) => rule.reinstate(live, before), UNFINISHED_MANAGER);
+  if (isKind(before, 'Job.batch') && isFinishedJob(before) && !isFinishedJob(written))
+    return editObject(context.api, `${path}/status`, written, (job) => ({
+      ...job,
+      status: getFields(before, 'status'),
+    }));
+  const hasRevisionPart =
+    isKind(before, 'StatefulSet.apps') &&
+    context.plan.steps.some(
+      ({ change: part }) => part.partOf === change.key && part.place.resource === 'controllerrevisions',
+    );
+  return hasRevisionPart ? restoreCurrentRevision(context, path, before) : written;
+}
+
+/**
+ * A StatefulSet creates the pods below its partition from the revision that its status names. Its controller overwrites
+ * the status while it adopts the pods, so the write is repeated until it has lasted.
+ */
+async function restoreCurrentRevision(
+  { api, signal }: WriteContext,
+  path: string,
+  before: JsonObject,
+): Promise<JsonObject> {
+  const currentRevision = getStringAtPath(before, 'status', 'currentRevision');
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    await pause(RETRY_MS, signal);
+    const live = await api.request('GET', path);
+    if (getStringAtPath(live, 'status', 'currentRevision') === currentRevision) return live;
+    await editObject(api, `${path}/status`, live, (set) => withFields(set, 'status', { currentRevision }));
+  }
+  throw new RevertError(
+    'revert.changed',
+    'Its controller has finished the rollout, so all its pods get the newest template.',
+  );
 }
 
 /** A manifest omits the labels with a Job's name and UID, and the API server adds them again only to the template. */

@@ -1,6 +1,6 @@
 /* Reads the objects again after the writes. An API server may accept a request and drop a part of it, and a controller may reverse it. */
 import { isDeepStrictEqual } from 'node:util';
-import { type JsonObject, LAST_APPLIED } from '@etcd-kloset/kubernetes';
+import { getAtPath, type JsonObject, LAST_APPLIED } from '@etcd-kloset/kubernetes';
 import { forEachConcurrently } from '@etcd-kloset/timing';
 import { findObject, type KubeApi, REQUESTS_AT_ONCE } from '../cluster/kube-api.ts';
 import { formatOwners } from '../incident/classify-change.ts';
@@ -57,6 +57,10 @@ export async function verifySteps(
         ? 'It was created again during the revert. Remove it from the source of its controller.'
         : undefined;
     }
+    if (change.partOf !== undefined)
+      return isSamePart(object, live)
+        ? undefined
+        : 'The rollout of its workload has continued, and has replaced pods.';
     if (live === undefined || isTerminating(live)) return 'It was deleted again during the revert.';
     const bindingFault = step.binding && (await findBindingFault(api, step.binding));
     if (bindingFault !== undefined) return bindingFault;
@@ -85,6 +89,15 @@ export async function verifySteps(
     if (difference !== undefined) differences.set(written.step.change, difference);
   });
   return differences;
+}
+
+function isSamePart(written: JsonObject | undefined, live: JsonObject | undefined): boolean {
+  const summarize = (part: JsonObject | undefined): unknown[] => [
+    getMetadata(part, 'uid'),
+    isTerminating(part),
+    getAtPath(part, 'spec', 'replicas'),
+  ];
+  return isDeepStrictEqual(summarize(written), summarize(live));
 }
 
 /** A newer API server or definition adds defaults to an object as it is created. */

@@ -15,7 +15,13 @@ export interface WriteContext {
   readonly missing: Set<Step>;
   /** Records a part of an object that cannot be restored. */
   readonly reportLoss: (step: Step, sentence: string) => void;
+  readonly note: (sentence: string) => void;
+  readonly signal: AbortSignal;
 }
+
+export const RETRY_MS = 1000;
+/** How long the controllers get to react to writes. */
+export const SETTLE_MS = 3000;
 
 /** Controllers update the status of a new object several times in a row. */
 export const MAX_ATTEMPTS = 10;
@@ -29,10 +35,11 @@ export async function editObject(
   path: string,
   object: JsonObject,
   edit: (current: JsonObject) => JsonObject,
+  manager = MANAGER,
 ): Promise<JsonObject> {
   for (let [current, attempt] = [object, 1]; ; attempt++) {
     try {
-      return await api.request('PUT', `${path}?fieldManager=${MANAGER}`, edit(current));
+      return await api.request('PUT', `${path}?fieldManager=${manager}`, edit(current));
     } catch (error) {
       if (!hasStatus(error, 409) || attempt === MAX_ATTEMPTS) throw error;
     }

@@ -49,7 +49,10 @@ async function sendStep(context: WriteContext, step: Step): Promise<WrittenStep>
   const { change, live, action, edits } = step;
   if (action === 'create' || edits.some((edit) => formatFieldPath(edit) === 'spec.replicas'))
     requireClaims(context, step);
-  if (action === 'create') return { step, object: await createObject(context, step, change.before!) };
+  if (action === 'create') {
+    requireRolloutParts(context, step);
+    return { step, object: await createObject(context, step, change.before!) };
+  }
   if (action === 'delete') await deleteObject(context, step);
   if (action !== 'update') return { step, object: live };
   const edited = applyFieldEdits(live!, edits);
@@ -75,6 +78,16 @@ function requireClaims({ missing }: WriteContext, { change: { before, place } }:
     throw new RevertError(
       'revert.waiting',
       `It could create empty volumes, so these claims must be restored first: ${claims.join(', ')}.`,
+    );
+}
+
+/** A workload replaces each missing part with pods of its newest template. */
+function requireRolloutParts({ missing }: WriteContext, { change: { key } }: Step): void {
+  const names = [...missing].flatMap(({ change }) => (change.partOf === key ? change.place.name! : []));
+  if (names.length > 0)
+    throw new RevertError(
+      'revert.waiting',
+      `It would not get the pods that it had, so these objects must be restored first: ${names.join(', ')}.`,
     );
 }
 

@@ -7,9 +7,8 @@ import {
   isKind,
   listOwnerUids,
 } from '../objects/object-fields.ts';
+import { ROLLING_KINDS } from '../objects/workloads.ts';
 import { type Step } from '../plan/plan-step.ts';
-
-const WORKLOADS = ['Deployment.apps', 'StatefulSet.apps', 'DaemonSet.apps'];
 
 /**
  * A cause is an object that the incident created or changed, and on which a controller acts: a custom resource, an
@@ -50,7 +49,7 @@ export function divideIntoStages(steps: readonly Step[]): Step[][] {
   const getStage = (step: Step): number => {
     if (isCause(step)) return countCausesAbove(step);
     // A workload must not restart with a Secret that is not restored yet, or lose an object that it still uses.
-    const followsEffects = step.action === 'delete' || isKind(step.change.before, ...WORKLOADS);
+    const followsEffects = step.action === 'delete' || isKind(step.change.before, ...ROLLING_KINDS);
     return isEffect(step) || (hasEffects && followsEffects) ? Infinity : 0;
   };
   return [...Map.groupBy(steps, getStage)].sort(([a], [b]) => a - b).map(([, stage]) => stage);

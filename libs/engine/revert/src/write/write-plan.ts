@@ -15,8 +15,10 @@ import { type RevertPlan } from '../plan/plan-revert.ts';
 import { buildObjectPath, isWrite, type Step } from '../plan/plan-step.ts';
 import { hasStatus, KubeStatusError, RevertError } from '../revert-error.ts';
 import { finishObject } from './finish-object.ts';
+import { reportMissingPods, waitForPods } from './restored-pods.ts';
+import { RestoredRules } from './restored-rules.ts';
 import { verifySteps, waitForKubernetes } from './verify-plan.ts';
-import { editObject, pause, type WriteContext } from './write-context.ts';
+import { editObject, pause, RETRY_MS, SETTLE_MS, type WriteContext } from './write-context.ts';
 import { writeObject, type WrittenStep } from './write-object.ts';
 import { divideIntoStages } from './write-order.ts';
 
@@ -39,11 +41,8 @@ interface WriteOptions {
   readonly onStart?: (listWrites: () => RevertOutcome['writes']) => void;
 }
 
-const RETRY_MS = 1000;
 /** A controller needs a moment to notice that its cause is gone, and may be about to write once more. */
 const STAGE_PAUSE_MS = 1000;
-/** How long the controllers get to react to the writes before the objects are verified. */
-const SETTLE_MS = 3000;
 
 /** @throws RevertError if a volume cannot be protected or the API server is unreachable; the signal's reason */
 export async function writePlan(
@@ -64,7 +63,7 @@ export async function writePlan(
     ...cluster,
     async request(method, path, body) {
       const answer = await cluster.request(method, path, body);
-      if (method === 'POST' || method === 'PUT') recordRevision(answer);
+      if ((method === 'POST' || method === 'PUT') && !path.includes('dryRun=')) recordRevision(answer);
       return answer;
     },
   };
@@ -86,7 +85,10 @@ export async function writePlan(
     ),
     reportLoss: ({ change }, sentence) =>
       problems.set(change, (problems.get(change) ?? new Set<string>()).add(sentence)),
+    note,
+    signal,
   };
+  const rules = new RestoredRules(context);
   const firstWrites = new Map<Step, WrittenStep>();
   const listWrites = (): RevertOutcome['writes'] => {
     // A binding is not undone, because that would release a volume.
@@ -128,7 +130,9 @@ export async function writePlan(
         error.code === 'revert.bad-kubeconfig'
       )
         throw error;
-      if (isTemporary(error) || (restoresDefinition && hasStatus(error, 404))) waiting.set(step, error);
+      const isByRule = rules.listCauses([step, error]).length > 0;
+      if (isTemporary(error) || isByRule || (restoresDefinition && hasStatus(error, 404)))
+        waiting.set(step, error);
       else context.reportLoss(step, describeFailure(error));
     }
   };
@@ -136,13 +140,17 @@ export async function writePlan(
     for (const ofRank of Map.groupBy(
       steps,
       ({ change }) => rankForApply((change.before ?? change.after)!).rank,
-    ).values())
+    ).values()) {
       await forEachConcurrently(ofRank, { atOnce: REQUESTS_AT_ONCE }, carryOut);
+      // The controller must have seen the parts of a rollout before it sees their workload.
+      if (ofRank.some(({ change }) => change.partOf !== undefined)) await pause(STAGE_PAUSE_MS, signal);
+    }
   };
   const retryWaiting = async (): Promise<void> => {
     const deadline = Date.now() + waitMs;
     for (let round = 0; waiting.size > 0; round++) {
       const waitingCount = waiting.size;
+      await rules.suspend([...waiting]);
       await carryOutInOrder(plan.steps.filter((step) => waiting.has(step)));
       if (waiting.size < waitingCount) continue;
       // An object that waits for another one can only continue if the API server accepts that one.
@@ -179,6 +187,13 @@ export async function writePlan(
     await pause(STAGE_PAUSE_MS, signal);
   }
   await retryWaiting();
+  const listWritten = (): Step[] => plan.steps.filter(({ change }) => written.has(change));
+  await waitForPods(context, listWritten(), rules, Date.now() + waitMs);
+  for (const [step, error] of await rules.reinstate())
+    context.reportLoss(
+      step,
+      `Its rules are still suspended. ${describeFailure(error)} Run this command again.`,
+    );
   await recordCurrentRevision(0);
   const stillWaiting = new Map(waiting);
   waiting.clear();
@@ -189,10 +204,10 @@ export async function writePlan(
     if (written.has(step.change)) return [firstWrites.get(step)!];
     return step.action === 'none' && step.problems.length === 0 ? [{ step, object: step.live }] : [];
   });
-  const pending = plan.steps.filter(({ change }) => written.has(change));
-  await waitForKubernetes(api, pending, { deadline: Date.now() + waitMs, signal });
+  await waitForKubernetes(api, listWritten(), { deadline: Date.now() + waitMs, signal });
   await pause(SETTLE_MS, signal);
   const differences = await verifySteps(context, finished, problems);
+  await reportMissingPods(context, listWritten(), rules);
   return { written, problems, differences, writes: listWrites() };
 }
 
