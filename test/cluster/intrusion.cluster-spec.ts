@@ -66,7 +66,7 @@ describe('a cluster of which one host misuses its keys and credentials', () => {
     await host.sh(`systemctl stop etcd-kloset-status.timer etcd-follow.service
       echo '# ${PLANTED}' | tee -a /etc/kubernetes/manifests/{kube-scheduler,planted}.yaml /etc/kubernetes/pki/planted.crt
       etcd-kloset backup
-      etcd-kloset forget ${snapshots.map(({ snapshot }) => snapshot).join(' ')} || test $? = 1`);
+      etcd-kloset forget ${snapshots.map(({ snapshot }) => snapshot).join(' ')} --yes || test $? = 1`);
     const s3 = defineS3Function("$(awk '/^aws_/ { print $3 }' /etc/etcd-kloset/aws | paste -sd:)");
     const listing = await host.sh(`${s3}\ns3 -f '${BUCKET}?versions='`);
     const requests = [

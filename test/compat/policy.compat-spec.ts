@@ -84,7 +84,7 @@ for (const kind of ['folder', 'locked bucket'])
       const unconfirmedId = await backUpAfterChange(etcds[1]!);
       await runJson(['confirm', `new-cluster/${ids.at(-1)!}`, writer, '--yes'], env);
       await backUp(etcds[1]!);
-      expect((await command('forget', host, ...ids, '--prune')).code).toBe(1);
+      expect((await command('forget', host, ...ids, '--prune', '--yes')).code).toBe(1);
       ids.push(unconfirmedId, await backUpAfterChange(etcds[0]!));
       const { code, stdout } = await command('status', host, '--json');
       expect([code, stdout]).toEqual([

@@ -61,7 +61,7 @@ await describeWith(requireEtcd(), 'a folder store', () => {
     await prod.json('pin', pinned);
     await prod.backUp();
     await prod.json('forget');
-    await prod.json('forget', forgotten);
+    await prod.json('forget', forgotten, '--yes');
     await followWrite('in the change log');
     await rotateKeys(prod.store.folder);
     expect(await prod.json('snapshots', '--forgotten')).toMatchObject(

@@ -159,7 +159,7 @@ await describeWith(
       );
       await etcd.etcdctl(['put', '/marker', 'forged']);
       await succeed('backup', host);
-      await attempt(`forget ${firstSnapshot} --key-file maintenance.key`, host);
+      await attempt(`forget ${firstSnapshot} --key-file maintenance.key --yes`, host);
       expect(await followPage('policy show', 'violations', reader)).toMatch(/maintenance key[^]*exit 1\n$/);
       for (const name of history) await minio.request('DELETE', `/etcd-backups/prod/${name}`);
       // This also fills the cache with the later snapshot.

@@ -138,6 +138,8 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
     await expectOnPage('retention', 'preview', 'forget --keep-last 1 --dry-run');
     await runLine('policy set --keep-last 5 --keep-change-log 30d --yes');
     await expectOnPage('policy', 'show', 'policy show');
+    await expectOnPage('policy', 'overrule', 'forget --cluster prod --keep-last 1 --prune --yes');
+    await runLine('forget --undo --cluster prod');
     await expectOnPage('policy', 'set', 'policy set --keep-last 1 --yes');
     await expectOnPage('retention', 'prune', 'forget --prune');
   });
@@ -147,7 +149,7 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
     await runLine('keys maintenance --output maintenance.key');
     const snapshots = await runJson<{ snapshot: string }[]>(['snapshots'], environment);
     await runLine(
-      `forget ${snapshots.map(({ snapshot }) => snapshot).sort()[0]!} --key-file maintenance.key`,
+      `forget ${snapshots.map(({ snapshot }) => snapshot).sort()[0]!} --key-file maintenance.key --yes`,
       1,
     );
     await expectOnPage('policy', 'reverse', 'policy reverse --yes');

@@ -236,7 +236,10 @@ await describeWith(
         const before = new Date().toISOString();
         await hosts[0].put('/marker', 'forged');
         await succeed('backup', variables);
-        await runCommand(['forget', snapshot, '--key-file', keyFile], variables);
+        await runCommand(
+          ['forget', snapshot, '--key-file', keyFile, '--cluster', 'prod', '--yes'],
+          variables,
+        );
         await Promise.all(hosts.map(stop));
 
         for (const source of ['latest', '--from-member', `--as-of ${new Date().toISOString()}`]) {

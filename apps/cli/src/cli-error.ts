@@ -45,7 +45,7 @@ type CliErrorCode =
   | 'confirm.not-agreed'
   /** No open incident of the cluster has this id. */
   | 'confirm.not-open'
-  /** The user did not confirm the plan of a `policy` command. */
+  /** The user did not confirm the plan of a command that changes or overrules a policy. */
   | 'policy.not-agreed'
   /** The user did not confirm the plan of a revert. */
   | 'revert.not-agreed'

@@ -3,8 +3,10 @@ import path from 'node:path';
 import { PassThrough } from 'node:stream';
 import { describeWith, EtcdCluster, requireEtcd, temporaryFolder } from '@etcd-kloset/testing';
 import { runCommandLine } from './run.ts';
+import { findCommands } from './testing/printed-commands.ts';
 
 const folder = temporaryFolder();
+const CONSENT = ['--cluster', 'prod', '--yes'];
 const at = (name: string): string => path.join(folder, name);
 
 await describeWith(requireEtcd(), "a store with the owner's policy", () => {
@@ -74,7 +76,7 @@ await describeWith(requireEtcd(), "a store with the owner's policy", () => {
   );
 
   it('stops reporting a prune that a settled violation had stopped', async () => {
-    await run(1, 'forget', oldestId, '--prune', ...host);
+    expect(await run(1, 'forget', oldestId, '--prune', ...host, ...CONSENT)).toContain('violation');
     await run(0, 'policy', 'reverse', ...owner, '--yes');
     expect(await run(0, 'status', ...host)).not.toContain('violation');
   });
@@ -96,6 +98,47 @@ await describeWith(requireEtcd(), "a store with the owner's policy", () => {
     await run(0, 'restore', oldestId, ...owner, '--output', `${store}.db`);
     await run(0, 'status', ...host);
   });
+
+  it.each([
+    ['rules', () => '--keep-last=1'],
+    ['an id', () => oldestId],
+  ])(
+    'is overruled with %s only by name and with a confirmation, and that can be undone',
+    async (_, select) => {
+      const forget = ['forget', select(), '--prune', ...owner];
+      expect(await run(2, ...forget, '--yes')).toContain('the stored policy of prod keeps');
+      expect(await run(1, ...forget, '--cluster', 'prod')).toMatch(
+        new RegExp(`THIS REMOVES 1 snapshot that the policy keeps:\\n +${oldestId}[^]*--yes`),
+      );
+      expect(await run(0, 'snapshots', ...host)).toContain(oldestId);
+
+      const output = await run(0, ...forget, ...CONSENT);
+      expect(output).toContain(`${oldestId} is forgotten but not deleted`);
+      await run(0, 'forget', '--prune', ...host);
+      expect(await run(0, 'snapshots', ...host)).not.toContain(oldestId);
+      const { words } = findCommands(output)[0]!;
+      expect(await run(0, ...words)).toContain(`no longer forgotten: ${oldestId}`);
+      expect(await run(0, ...words)).toContain('no longer forgotten: none');
+      await run(0, 'restore', oldestId, ...owner, '--output', `${store}.db`);
+      await run(0, 'status', ...host);
+    },
+  );
+
+  it('asks for nothing if the rules keep what the policy keeps', async () => {
+    expect(await run(0, 'forget', '--keep-last', '2', '--prune', ...owner)).toContain('forgot 0');
+  });
+
+  it.each([[['prune']], [['forget', '--prune']]])(
+    'keeps its recovery window against %j in a store that has space',
+    async (command) => {
+      const words = [...command, '--keep-change-log', '1d', ...owner];
+      expect(await run(2, ...words)).toContain('--cluster');
+      expect(await run(1, ...words, '--cluster', 'prod')).toContain('from 7d to 1d');
+      expect(await run(1, ...words, ...CONSENT)).toContain('the change log was kept for 7d');
+      await run(0, 'policy', 'set', '--keep-change-log', '1d', ...owner, '--yes');
+      await run(0, ...words);
+    },
+  );
 
   it('announces a violation in a dry run', async () => {
     for (const selection of [oldestId, '--keep-last=1']) {

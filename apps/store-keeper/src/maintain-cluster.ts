@@ -135,6 +135,7 @@ export class ClusterMaintainer {
     const fields = { store: storeName, cluster: name };
     const { pruneEvery, checkWithin } = storeConfig.maintenance;
     let found: { schedule: TaskSchedule; tasks: readonly MaintenanceTask[] } | undefined;
+    if (reader !== undefined) await recordPolicyUnlessUnavailable(context, storeName, reader, definition);
     const [run] = await runDueTasks({
       executor: {
         looksEveryMs: SCHEDULE_INTERVAL_MS,
@@ -150,9 +151,6 @@ export class ClusterMaintainer {
         temporaryFolder: config.limits.spoolFolder,
         planRetention: (opened) =>
           planConfirmedRetention(context, storeName, opened, name, definition, signal),
-        // A full store cannot record a weaker policy, so the wait after that would never end.
-        skipsPolicyGrace:
-          reader !== undefined && (await recordPolicyUnlessFull(context, storeName, reader, definition)),
         pruneRound: facts.pruneRound,
         reader,
       },
@@ -231,14 +229,14 @@ function findDelayAfterRunMs(
     : delayMs;
 }
 
-/** @returns whether the store was too full to record the configured policy */
-async function recordPolicyUnlessFull(...given: Parameters<typeof recordConfiguredPolicy>): Promise<boolean> {
+async function recordPolicyUnlessUnavailable(
+  ...given: Parameters<typeof recordConfiguredPolicy>
+): Promise<void> {
   try {
-    return (await recordConfiguredPolicy(...given)).isStoreFull;
+    await recordConfiguredPolicy(...given);
   } catch (error) {
     // The definition may be in another store, whose outage must not stop the prune of this one.
     if (!isStoreOutage(error)) throw error;
-    return false;
   }
 }
 

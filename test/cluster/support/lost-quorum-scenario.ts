@@ -171,7 +171,7 @@ export function describeLostQuorum(
 
   it('has that run reversed from its safety backup, after retention has forgotten the other snapshots', async () => {
     // The second restore left one of five keys. The API has recorded that restore, so it causes no hold.
-    expect(JSON.parse(await runCli('forget --keep-last 1 --json'))).toMatchObject({
+    expect(JSON.parse(await runCli('forget --keep-last 1 --yes --json'))).toMatchObject({
       clusters: [{ stopped: null }],
     });
     expect(await runCli('snapshots --forgotten')).toMatch(/\d{8}t\d{9}z/);

@@ -39,6 +39,7 @@ await describeWith(Promise.all([requireSshd(), requireEtcd()]), 'a full store', 
       return runCommand(['backup', '--json', '--cluster', 'prod', '--endpoints', etcd.endpoints.join()], env);
     };
     for (let count = 0; count < 3; count++) expect((await backUp()).code).toBe(0);
+    await runJson(['policy', 'set', '--keep-last', '100', '--yes'], env);
     return { env, backUp };
   }
   const FULL = { code: 1, stderr: expect.stringContaining('storage.full') as string };
@@ -61,7 +62,8 @@ await describeWith(Promise.all([requireSshd(), requireEtcd()]), 'a full store', 
         expect(await backUp()).toMatchObject(FULL);
         // The changed times are an incident, which holds the snapshots against the retention rules.
         const snapshots = await runJson<{ snapshot: string }[]>(['snapshots'], env);
-        await runJson(['forget', ...snapshots.slice(0, -1).map(({ snapshot }) => snapshot), '--prune'], env);
+        const ids = snapshots.slice(0, -1).map(({ snapshot }) => snapshot);
+        await runJson(['forget', ...ids, '--prune', '--cluster', 'prod', '--yes'], env);
         expect(await backUp()).toMatchObject({ code: 0 });
         await runJson(['check', '--read-data'], env);
       } finally {

@@ -9,12 +9,14 @@ import {
   selectClusters,
   type Store,
   type Cluster,
+  readClusterName,
   readPolicy,
 } from '@etcd-kloset/kloset';
 import { runRetentionTask } from '@etcd-kloset/tasks';
 import {
   forgetSnapshot,
   type ForgetPlan,
+  listUndoableSnapshots,
   planForget,
   unforget,
   requireForgettable,
@@ -25,13 +27,24 @@ import {
 } from '@etcd-kloset/retention';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
-import type { forgetOptions } from '../commands/forget.ts';
+import { forgetOptions, retentionOptions } from '../commands/forget.ts';
+import { type Options } from '../options/option.ts';
+import { copyCommandLineOptionsExcept } from '../options/typed-options.ts';
 import { formatTime, formatCountWithNoun } from '../output/format.ts';
 import { KEEP_REASONS } from '../output/keep-reasons.ts';
 import { formatLostPeriodsOfCluster, noteFurtherRemovals } from '../output/retention-preview.ts';
+import { formatShellCommand } from '../output/shell-command.ts';
 import { formatTable } from '../output/table.ts';
+import { findOneCluster } from '../store/named-clusters.ts';
+import {
+  describeOverruledSnapshots,
+  findOverruledWindows,
+  type Overruling,
+  requireConsentToOverrule,
+} from '../store/overrule-policy.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
+import { PROGRAM } from '../version.ts';
 import { PROOF_LABELS } from '../output/snapshot-text.ts';
 import { type PruneResult, runPrune } from './prune.ts';
 import { formatLabels } from './snapshots.ts';
@@ -46,9 +59,10 @@ export const forget: Action<typeof forgetOptions> = async (invocation) => {
   if (snapshotReferences.length > 0 && rules !== undefined) {
     throw new UsageError('Snapshot ids and --keep options exclude each other.', 'Give either ids or rules.');
   }
-  if (snapshotReferences.length === 0 && options.undo === true)
+  const undoesAll = snapshotReferences.length === 0 && options.undo === true;
+  if (undoesAll && (rules !== undefined || options.cluster === undefined))
     throw new UsageError(
-      '--undo needs the ids of the snapshots.',
+      '--undo needs the ids of the snapshots, or only --cluster.',
       'See `etcd-kloset snapshots --forgotten`.',
     );
   return withStore<ExitCode>(invocation, 'keep', async (openedStore, ring) => {
@@ -57,7 +71,7 @@ export const forget: Action<typeof forgetOptions> = async (invocation) => {
     // Fails early with a writer key.
     ring.maintenancePrivateKey(ring.epoch);
     await requireKnownClusterName(store, ring, options.cluster);
-    return snapshotReferences.length > 0
+    return snapshotReferences.length > 0 || undoesAll
       ? forgetById(invocation, store, ring)
       : forgetByRules(invocation, store, ring, rules);
   });
@@ -87,43 +101,98 @@ function warnAboutProtectedSnapshots(ids: readonly string[], report: ForgetInvoc
   report.warn(`forgetting ${subject} would violate the owner's policy, unless you use the owner key`);
 }
 
-async function forgetById(
-  { options, sourceOf, arguments: snapshotReferences, report, signal }: ForgetInvocation,
+/** Without ids, `--undo` means the snapshots that prune keeps because they were forgotten against the policy. */
+async function findNamedSnapshots(
+  { options, arguments: references }: ForgetInvocation,
   store: Store,
   ring: KeyRing,
-): Promise<ExitCode> {
-  const foundSnapshots = [];
-  for (const reference of snapshotReferences)
-    foundSnapshots.push(await findSnapshot(store, ring, reference, options.cluster));
-  const isUndo = options.undo === true;
-  // Several snapshots are validated first, so that all are forgotten or none. Forgetting a single one
-  // validates it anyway.
-  const shouldValidateFirst = !isUndo && (options.dryRun === true || foundSnapshots.length > 1);
-  if (shouldValidateFirst)
-    for (const { cluster, id } of foundSnapshots)
-      if ((await requireForgettable(cluster, id)).isViolation && options.dryRun === true)
-        warnAboutProtectedSnapshots([id], report);
-  const lostPeriods: LostPeriod[] = [];
-  for (const snapshots of Map.groupBy(foundSnapshots, ({ cluster }) => cluster.id).values()) {
-    const { cluster } = snapshots[0]!;
-    const namedIds = snapshots.map(({ id }) => id);
-    const forgetNamed = async (handle: Cluster): Promise<void> => {
-      for (const id of namedIds) await forgetSnapshot(handle, id);
-    };
-    const preview = isUndo ? undefined : await noteFurtherRemovals(report, cluster, forgetNamed, namedIds);
-    lostPeriods.push(...(preview?.lostPeriods ?? []));
-    if (options.dryRun === true) continue;
-    await (isUndo ? unforget(cluster, namedIds, { signal, onWait: report.note }) : forgetNamed(cluster));
+): Promise<{ cluster: Cluster; id: string }[]> {
+  if (references.length === 0) {
+    const { cluster } = await findOneCluster(store, ring, options.cluster);
+    return (await listUndoableSnapshots(cluster)).map((id) => ({ cluster, id }));
   }
+  const snapshots = [];
+  for (const reference of references)
+    snapshots.push(await findSnapshot(store, ring, reference, options.cluster));
+  return snapshots;
+}
+
+/** Validates all snapshots first, so that all are forgotten or none. */
+async function previewForgetting(
+  { options, report }: ForgetInvocation,
+  cluster: Cluster,
+  ids: readonly string[],
+): Promise<{ overrulings: Overruling[]; lostPeriods: readonly LostPeriod[] }> {
+  const overruledIds: string[] = [];
+  let isViolation = false;
+  for (const id of ids) {
+    const effect = await requireForgettable(cluster, id);
+    if (effect.overrulesPolicy) overruledIds.push(id);
+    if (effect.isViolation && options.dryRun === true) warnAboutProtectedSnapshots([id], report);
+    isViolation ||= effect.isViolation;
+  }
+  const preview = await noteFurtherRemovals(report, cluster, (handle) => forgetAll(handle, ids), ids);
+  const lostPeriods = preview?.lostPeriods ?? [];
+  if (overruledIds.length === 0) return { overrulings: [], lostPeriods };
+  const name = (await readClusterName(cluster)) ?? cluster.id;
+  return { overrulings: [describeOverruledSnapshots(name, overruledIds, { isViolation })], lostPeriods };
+}
+
+async function forgetAll(cluster: Cluster, ids: readonly string[]): Promise<void> {
+  for (const id of ids) await forgetSnapshot(cluster, id);
+}
+
+async function confirmOverrulings(
+  invocation: ForgetInvocation,
+  store: Store,
+  ring: KeyRing,
+  overrulings: readonly Overruling[],
+): Promise<void> {
+  const { options } = invocation;
+  const windows = options.prune === true ? await findOverruledWindows(store, ring, options) : [];
+  await requireConsentToOverrule(invocation, [...overrulings, ...windows]);
+}
+
+/** Call this after the prune, which has deleted the snapshots if the store is full. */
+async function noteUndoCommand(
+  { options, words, report }: ForgetInvocation,
+  cluster: Cluster,
+): Promise<void> {
+  if (options.dryRun === true || (await listUndoableSnapshots(cluster)).length === 0) return;
+  const omitted = [...Object.keys(retentionOptions), 'label', 'prune', 'yes'];
+  const storeOptions = copyCommandLineOptionsExcept<Options>(forgetOptions, words, omitted);
+  report.note(
+    `to undo this within 48 hours, run: ${formatShellCommand([PROGRAM, 'forget', '--undo', ...storeOptions])}`,
+  );
+}
+
+async function forgetById(invocation: ForgetInvocation, store: Store, ring: KeyRing): Promise<ExitCode> {
+  const { options, sourceOf, report, signal } = invocation;
+  const foundSnapshots = await findNamedSnapshots(invocation, store, ring);
+  const groups = Array.from(
+    Map.groupBy(foundSnapshots, ({ cluster }) => cluster.id).values(),
+    (snapshots) => ({
+      cluster: snapshots[0]!.cluster,
+      ids: snapshots.map(({ id }) => id),
+    }),
+  );
+  const isUndo = options.undo === true;
+  const previews = [];
+  for (const { cluster, ids } of isUndo ? [] : groups)
+    previews.push(await previewForgetting(invocation, cluster, ids));
+  const overrulings = previews.flatMap((each) => each.overrulings);
+  const lostPeriods = previews.flatMap((each) => each.lostPeriods);
+  if (!isUndo) await confirmOverrulings(invocation, store, ring, overrulings);
+  for (const { cluster, ids } of options.dryRun === true ? [] : groups)
+    await (isUndo ? unforget(cluster, ids, { signal, onWait: report.note }) : forgetAll(cluster, ids));
   const ids = foundSnapshots.map(({ id }) => id);
   let isViolated = false;
-  for (const cluster of isUndo
-    ? []
-    : new Map(foundSnapshots.map((each) => [each.cluster.id, each.cluster])).values())
+  for (const { cluster } of isUndo ? [] : groups)
     if (warnAboutViolations((await reviewHistory(cluster)).incidents, report)) isViolated = true;
   const pruneResult = isUndo
     ? undefined
     : await pruneIfRequested({ options, sourceOf }, store, ring, report, signal);
+  if (overrulings.length > 0) await noteUndoCommand(invocation, groups[0]!.cluster);
   // --json: with snapshot ids
   report.done(
     {
@@ -134,7 +203,7 @@ async function forgetById(
     },
     () =>
       [
-        `${formatForgetVerb(isUndo, options.dryRun === true)}: ${ids.join(', ')}`,
+        `${formatForgetVerb(isUndo, options.dryRun === true)}: ${ids.join(', ') || 'none'}`,
         ...(options.dryRun === true && pruneResult !== undefined
           ? ['prune would remove the snapshots to be forgotten too. The following figures omit them:']
           : []),
@@ -151,23 +220,24 @@ function formatForgetVerb(isUndo: boolean, dryRun: boolean): string {
 }
 
 async function forgetByRules(
-  { options, sourceOf, report, signal }: ForgetInvocation,
+  invocation: ForgetInvocation,
   store: Store,
   ring: KeyRing,
   rules: RetentionRules | undefined,
 ): Promise<ExitCode> {
+  const { options, sourceOf, report, signal } = invocation;
   const labels = Object.fromEntries(options.label);
   const plans: ForgetPlan[] = [];
   const clusters = await selectClusters(store, ring, options.cluster);
   if (rules === undefined) await requireStoredPolicy(clusters);
   for (const cluster of clusters) {
-    const forgetOptions = {
+    const planOptions = {
       overrides: toPolicyOverrides({ options, sourceOf }),
       labels,
       isFollowedByPrune: options.prune,
       signal,
     };
-    plans.push(await planForget(cluster, forgetOptions));
+    plans.push(await planForget(cluster, planOptions));
   }
   const areAllPlansUnobstructed = plans.every(
     ({ anomaly, unreadable }) => anomaly === undefined && unreadable.length === 0,
@@ -180,6 +250,16 @@ async function forgetByRules(
     throw new CliError('forget.no-match', `no snapshot has the labels ${formatLabels(labels)}`, {
       advice: '`etcd-kloset snapshots` shows the labels.',
     });
+  const overrulingPlans = plans.filter(({ overruledIds }) => overruledIds.length > 0);
+  const violatesPolicy = (plan: ForgetPlan): boolean =>
+    overrulingPlans.includes(plan) && plan.stored.signer === 'owner' && ring.role !== 'owner';
+  const overrulings = overrulingPlans.map((plan) =>
+    describeOverruledSnapshots(getClusterName(plan), plan.overruledIds, {
+      isViolation: violatesPolicy(plan),
+      lostPeriods: plan.listLostPeriods(),
+    }),
+  );
+  await confirmOverrulings(invocation, store, ring, overrulings);
   const forgottenIdsByPlan = new Map<ForgetPlan, readonly string[]>();
   let isViolated = false;
   for (const plan of plans) {
@@ -188,13 +268,13 @@ async function forgetByRules(
       options.dryRun === true ? [] : await runRetentionTask(plan, report.warn, signal),
     );
     warnAboutPlan(plan, report);
-    const overrulesOwner =
-      plan.overruledIds.length > 0 && plan.stored.signer === 'owner' && ring.role !== 'owner';
+    const overrulesOwner = violatesPolicy(plan);
     if (overrulesOwner && options.dryRun === true) warnAboutProtectedSnapshots(plan.overruledIds, report);
     const { incidents } = overrulesOwner ? await reviewHistory(plan.cluster) : plan;
     if (warnAboutViolations(incidents, report)) isViolated = true;
   }
   const pruneResult = await pruneIfRequested({ options, sourceOf }, store, ring, report, signal);
+  for (const { cluster } of overrulingPlans) await noteUndoCommand(invocation, cluster);
   // --json: with --keep options
   report.answer(
     {
@@ -224,17 +304,8 @@ async function pruneIfRequested(
   signal: ForgetInvocation['signal'],
 ): Promise<PruneResult | undefined> {
   if (options.prune !== true) return undefined;
-  return runPrune(
-    store,
-    ring,
-    {
-      ...options,
-      overrides: toPolicyOverrides({ options, sourceOf }),
-      skipsPolicyGrace: parseRetentionRules(options) !== undefined,
-    },
-    report,
-    signal,
-  );
+  const overrides = toPolicyOverrides({ options, sourceOf });
+  return runPrune(store, ring, { ...options, overrides }, report, signal);
 }
 
 function getClusterName({ decisions, cluster }: ForgetPlan): string {

@@ -15,6 +15,7 @@ import { formatBytes, formatTime, formatCountWithNoun } from '../output/format.t
 import { formatPruneReasons } from '../output/keep-reasons.ts';
 import { type Report } from '../output/report.ts';
 import { formatLostPeriodsOfCluster } from '../output/retention-preview.ts';
+import { findOverruledWindows, requireConsentToOverrule } from '../store/overrule-policy.ts';
 import { withStore } from '../store/with-store.ts';
 import { toPolicyOverrides } from '../store/policy-overrides.ts';
 
@@ -22,6 +23,7 @@ export const prune: Action<typeof pruneOptions> = async (invocation) => {
   const { options, report } = invocation;
   return withStore(invocation, 'keep', async (store, ring) => {
     await requireKnownClusterName(store, ring, options.cluster);
+    await requireConsentToOverrule(invocation, await findOverruledWindows(store, ring, options));
     const { document, lines, lostPeriodLines, exitCode } = await runPrune(
       store,
       ring,
@@ -44,12 +46,10 @@ export async function runPrune(
     cluster,
     dryRun,
     overrides,
-    skipsPolicyGrace,
   }: {
     readonly cluster: string | undefined;
     readonly dryRun: boolean | undefined;
     readonly overrides: PolicyOverrides;
-    readonly skipsPolicyGrace?: boolean;
   },
   report: Report,
   signal?: AbortSignal,
@@ -62,7 +62,6 @@ export async function runPrune(
       cluster,
       dryRun,
       overrides,
-      skipsPolicyGrace,
       signal,
       onLostPeriods: (id, periods) => lostPeriodsByClusterId.set(id, periods),
     },

@@ -23,6 +23,10 @@ const sharedOptions = {
   ...outputOptions,
 } as const;
 
+const yesOption = {
+  yes: confirmationFlag('overrule the stored policy of --cluster without asking'),
+} as const;
+
 const keepChangeLogOption = {
   keepChangeLog: valueOption(
     'TIME',
@@ -76,7 +80,10 @@ export const forgetOptions = {
   }),
   prune: flagOption('run `prune` afterwards'),
   ...keepChangeLogOption,
-  undo: flagOption('unmark the given snapshots, if `prune` has not deleted them yet'),
+  undo: flagOption(
+    'list the given snapshots again, or without ids those of --cluster that were forgotten against its policy',
+  ),
+  ...yesOption,
   ...sharedOptions,
 } as const;
 
@@ -84,8 +91,11 @@ export const forget = defineCommand({
   name: 'forget',
   about: 'mark snapshots for deletion, by retention rules or by id',
   details: `Shows for each snapshot why it is kept or forgotten. Forgotten snapshots are hidden from
-listings, and --undo restores them until the next \`prune\`. The newest snapshot of a cluster, the newest
+listings, and --undo restores them until \`prune\` deletes them. The newest snapshot of a cluster, the newest
 verified one and pinned snapshots are always kept.
+
+Forgetting snapshots that a stored policy keeps needs --cluster and a confirmation. \`prune\` keeps those for
+48 hours, unless the store is full.
 
 After an incident, such as the loss of most keys, the earlier snapshots are held until it is confirmed. The exit
 code is then 1. Needs a maintenance key or the owner key.`,
@@ -117,6 +127,7 @@ export const pruneOptions = {
   ...keepChangeLogOption,
   ...routineDeletionOptions,
   dryRun: flagOption('only show what would be deleted', { letter: 'n' }),
+  ...yesOption,
   ...sharedOptions,
 } as const;
 

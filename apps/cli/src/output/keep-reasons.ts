@@ -15,6 +15,7 @@ export const KEEP_REASONS: Readonly<Record<KeepReason, string>> = {
   'host-files': 'newest host files',
   'ended-keys': 'made with a replaced key',
   policy: 'the policy',
+  undoable: 'kept for 48 hours, so that the decision can be undone',
   unreadable: 'unreadable',
 };
 

@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - The function is pure.
- * - A `forgotten` marker does not make a snapshot unneeded. Only the state `released` does.
+ * - A `forgotten` marker does not make a snapshot unneeded. Only the state `released` does, once it can no longer be undone.
  * - An incident only adds to the result.
  * - Once the backups of a retired cluster have expired, the rules, the recovery window and being the newest keep nothing.
  */
@@ -38,6 +38,7 @@ import {
 import { type Incident } from './incident.ts';
 import { findIncidents } from './incidents.ts';
 import { listRestorePointsWith } from './lost-periods.ts';
+import { withoutDecisionsSince } from './undoable-decisions.ts';
 
 /** Why a snapshot is kept. */
 export type KeepReason =
@@ -60,6 +61,8 @@ export type KeepReason =
   | 'ended-keys'
   /** No rule applies to the snapshot, or the policy cannot be read. */
   | 'policy'
+  /** A user has recently forgotten the snapshot against the policy, or unpinned it, and can still undo that. */
+  | 'undoable'
   | 'unreadable';
 
 export interface Needed {
@@ -87,6 +90,49 @@ export function decideNeeded(
   now: Date,
   minReplayLimitBytes?: number,
 ): Needed {
+  const incidents = findIncidents(history, decisions, policy.massDeletion);
+  const decide = (each: History): Needed =>
+    decideWithIncidents(each, incidents, policy, decisions, now, minReplayLimitBytes);
+  const needed = decide(history);
+  const earlier = policy.undoableSince && withoutDecisionsSince(policy.undoableSince, history, decisions);
+  if (earlier === undefined) return needed;
+  const neededEarlier = decide(earlier.history);
+  const undoableIds = [...neededEarlier.snapshots.keys(), ...earlier.unpinnedIds];
+  return {
+    ...needed,
+    snapshots: new Map([...undoableIds.map((id) => [id, ['undoable']] as const), ...needed.snapshots]),
+    changeLog: uniteChangeLogs(needed.changeLog, neededEarlier.changeLog),
+    trustedIds: new Set([...needed.trustedIds, ...neededEarlier.trustedIds]),
+  };
+}
+
+function uniteChangeLogs(a: NeededChangeLog, b: NeededChangeLog): NeededChangeLog {
+  const listUnneeded = ({ sinceMs, gaps = [] }: NeededChangeLog): NonNullable<NeededChangeLog['gaps']> => [
+    { afterMs: -Infinity, beforeMs: sinceMs },
+    ...gaps,
+  ];
+  const gaps = listUnneeded(a).flatMap((first) =>
+    listUnneeded(b).map((second) => ({
+      afterMs: Math.max(first.afterMs, second.afterMs),
+      beforeMs: Math.min(first.beforeMs, second.beforeMs),
+    })),
+  );
+  return {
+    sinceMs: Math.min(a.sinceMs, b.sinceMs),
+    gaps: gaps.filter(({ afterMs, beforeMs }) => afterMs > -Infinity && afterMs < beforeMs),
+    arrivedSinceMs: Math.min(a.arrivedSinceMs, b.arrivedSinceMs),
+    orphanedBeforeMs: Math.min(a.orphanedBeforeMs, b.orphanedBeforeMs),
+  };
+}
+
+function decideWithIncidents(
+  history: History,
+  incidents: readonly Incident[],
+  policy: RetentionPolicy,
+  decisions: Decisions,
+  now: Date,
+  minReplayLimitBytes: number | undefined,
+): Needed {
   const snapshots = new Map<string, KeepReason[]>();
   const keep = (id: string | undefined, reason: KeepReason): void => {
     if (id !== undefined) snapshots.set(id, [...new Set([...(snapshots.get(id) ?? []), reason])]);
@@ -96,7 +142,6 @@ export function decideNeeded(
   };
   const unreleased = history.snapshots.filter(({ state }) => state !== 'released');
   const listed = unreleased.filter(({ state }) => state === 'listed');
-  const incidents = findIncidents(history, decisions, policy.massDeletion);
   const isPolicyInDoubt = decisions.stored.rejected.length > 0;
   const isExpired = !isPolicyInDoubt && haveBackupsExpired(history, policy, now);
 

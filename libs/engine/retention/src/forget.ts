@@ -112,8 +112,12 @@ export async function planForget(cluster: Cluster, options: ForgetOptions = {}):
   };
   const isDecided = !isOverridden && isWindowKnown && !state.history.snapshots.some(isNeededAgain);
   let kept = isDecided ? promised : await readNeeded(listedState, listedPolicy, now, minReplayLimitBytes);
+  // Only options overrule the policy, because nobody confirms what a variable does in a scheduled run.
   const followsPolicy =
-    rules === undefined || policy.retention === undefined || keepsAtLeastAsMuch(rules, policy.retention);
+    findSource('retention') !== 'option' ||
+    rules === undefined ||
+    policy.retention === undefined ||
+    keepsAtLeastAsMuch(rules, policy.retention);
   const getReasons = (id: string): readonly KeepReason[] => {
     const reasons = promised.snapshots.get(id) ?? [];
     const isPromised = reasons.includes('held') || (followsPolicy && reasons.some(isPromise));
@@ -177,7 +181,7 @@ function isPromise(reason: KeepReason): boolean {
 }
 
 /**
- * Writes the markers and entries of a plan. `unforget` undoes this until the next prune.
+ * Writes the markers and entries of a plan. `unforget` undoes this until prune has deleted the snapshots.
  *
  * @returns the ids of the newly forgotten snapshots
  * @throws `key.needs-keeper`; StorageError
@@ -203,7 +207,7 @@ export async function applyForgetPlan(
     signal,
   );
   // This comes last, because it also releases the expired snapshots that the rules would choose in place of these.
-  await forgetAgainstPolicy(plan, overruledIds, now, { skipsPolicyGrace: true, signal });
+  await forgetAgainstPolicy(plan, overruledIds, now, { ignoresRecentPolicies: true, signal });
   if (ids.length + revivedIds.length > 0) await announceChange(cluster, 'changed');
   return ids;
 }

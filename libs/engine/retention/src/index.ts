@@ -22,6 +22,7 @@ export {
 export { formatLostPeriods, type LostPeriod } from './lost-periods.ts';
 export { formatRetentionPreview, previewRetention, type RetentionPreview } from './preview.ts';
 export { prune } from './prune.ts';
+export { listUndoableSnapshots } from './release-snapshots.ts';
 export { type HistoryReview, type RetentionAnomaly, reviewHistory } from './review.ts';
 export { isDeletionConfirmedAsKeyLoss, type KeyLossSpan } from './same-incident.ts';
 export { applySettlement, planSettlement, type Settlement } from './settle-violations.ts';

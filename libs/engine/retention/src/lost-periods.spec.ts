@@ -27,13 +27,13 @@ const days = (from: number, until: number): LostPeriod => {
   return { from: format(from), until: format(until) };
 };
 
-/** Runs retention, and returns the days that have lost their segment. */
+/** Runs retention in a full store, which waits for no grace period, and returns the days that have lost their segment. */
 async function maintain(): Promise<number[]> {
   const listDays = async (): Promise<number[]> =>
     (await test.listSegmentIds()).map((id) => Number(id.slice(6, 8)));
   const before = await listDays();
   await test.forget();
-  await test.prune({ skipsPolicyGrace: true });
+  await test.pruneFullStore();
   const after = await listDays();
   return before.filter((day) => !after.includes(day));
 }
@@ -86,13 +86,10 @@ describe('after six days', () => {
   it('the plans of forget and of prune announce what has left the window', async () => {
     await recordPolicy(test.owner, toPolicy(2));
     const announced: (readonly LostPeriod[])[] = [(await planForget(test.owner)).listLostPeriods()];
-    await test.prune({
-      dryRun: true,
-      skipsPolicyGrace: true,
-      onLostPeriods: (_, periods) => announced.push(periods),
-    });
+    await test.forget();
+    await test.pruneFullStore({ onLostPeriods: (_, periods) => announced.push(periods) });
     expect(announced).toEqual([[days(1, 5)], [days(1, 5)]]);
-    expect(await maintain()).toEqual([1, 2, 3, 4]);
+    expect((await test.listSegmentIds()).map((id) => Number(id.slice(6, 8)))).toEqual([5, 6]);
   });
 
   it('forget without a policy announces a period only if it knows the recovery window', async () => {

@@ -32,17 +32,18 @@ export async function forgetSnapshot(cluster: Cluster, snapshotId: string, now =
 }
 
 /**
- * @returns whether forgetting the snapshot with this key would violate the owner's policy
+ * @returns whether the stored policy keeps the snapshot, and whether forgetting it with this key would violate the owner's policy
  * @throws KlosetStoreError `snapshot.stays`
  */
 export async function requireForgettable(
   cluster: Cluster,
   snapshotId: string,
-): Promise<{ isViolation: boolean }> {
+): Promise<{ overrulesPolicy: boolean; isViolation: boolean }> {
   const state = await readClusterState(cluster);
   requireNotAlwaysKept(state, snapshotId);
   const isWeakerKey = state.decisions.stored.signer === 'owner' && cluster.ring.role !== 'owner';
-  return { isViolation: isWeakerKey && (await isPromised(state, snapshotId)) };
+  const overrulesPolicy = await isPromised(state, snapshotId);
+  return { overrulesPolicy, isViolation: isWeakerKey && overrulesPolicy };
 }
 
 /** Whether the stored policy would need the snapshot even if it were hidden. */

@@ -338,10 +338,9 @@ describe('a weaker policy', () => {
     expect(await forget(host)).toEqual(ids.slice(0, 7));
   });
 
-  it('deletes nothing for 48 hours, unless a user names the rules', async () => {
+  it('deletes nothing for 48 hours', async () => {
     wait(47 * HOUR);
     expect(await pruneOnHost()).toMatchObject({ removed: [], stopped: undefined });
-    expect((await pruneOnHost({ skipsPolicyGrace: true, dryRun: true })).removed).toEqual(ids.slice(0, 7));
     wait(HOUR);
     expect((await pruneOnHost()).removed).toEqual(ids.slice(0, 7));
   });

@@ -96,6 +96,8 @@ describe('a decision', () => {
     expect(formatRetentionPreview(preview)).toContain('THIS RELEASES 1 forgotten snapshot for deletion');
     await applySettlement(settlement);
     expect(await listIncidents()).toEqual(['forgotten']);
+    expect((await test.prune()).removed).toEqual([]);
+    test.wait(48.1);
     expect((await test.prune()).removed).toEqual([ids[1]]);
   });
 
@@ -123,7 +125,7 @@ describe('a decision', () => {
     await setPolicy({ daily: 2 });
     await test.forget();
     await forgetSnapshot(test.owner, ids[4]!);
-    expect((await test.prune()).removed).toEqual([ids[4]]);
+    expect((await test.prune()).removed).toEqual([]);
     expect(await listIncidents()).toEqual([]);
     await setPolicy({ daily: 10 });
     await reviveNeededSnapshots(test.owner);
@@ -140,7 +142,6 @@ describe('a first policy', () => {
     expect(await test.forget()).toHaveLength(8);
     test.wait(47);
     expect(await test.prune()).toMatchObject({ removed: [ids[5]], followed: 0 });
-    expect((await test.prune({ dryRun: true, skipsPolicyGrace: true })).removed).toHaveLength(8);
     const overrides = { option: { recoveryWindowMs: 0 } };
     expect((await test.prune({ dryRun: true, overrides })).followed).toBe(12);
     test.wait(1);

@@ -2,10 +2,12 @@ import { type ErrorContext } from '@etcd-kloset/errors';
 import {
   type DecidePrune,
   formatPolicyDuration,
+  isChangeLogNeededAt,
   isObjectError,
   type KeyRing,
   KlosetStoreError,
   listRetiredConfigNames,
+  parseIdTime,
   type PruneOptions,
   type PruneReport,
   pruneStore,
@@ -13,6 +15,8 @@ import {
   type ClusterOverrides,
   resolveClusterPolicy,
 } from '@etcd-kloset/kloset';
+import { type Needed } from './decide-needed.ts';
+import { type RetentionPolicy } from './history.ts';
 import { listLostPeriods, listRestorePointsWith, type LostPeriod } from './lost-periods.ts';
 import { recordOverride } from './overrides.ts';
 import {
@@ -27,8 +31,6 @@ import { VIOLATION_ADVICE } from './violations.ts';
 
 export interface RetentionPruneOptions extends PruneOptions {
   readonly overrides?: ClusterOverrides | undefined;
-  /** Deletes at once under a policy that was weakened within the last 48 hours, for example because a user has named the rules. */
-  readonly skipsPolicyGrace?: boolean | undefined;
   /** Receives the periods that can be restored now, but not once this prune's deletions are complete. */
   readonly onLostPeriods?: ((clusterId: string, periods: readonly LostPeriod[]) => void) | undefined;
 }
@@ -45,11 +47,11 @@ export function prune(
   options: RetentionPruneOptions = {},
 ): Promise<PruneReport> {
   const { signal, dryRun = false } = options;
-  const decide: DecidePrune = async (cluster, { listing, history, hasChangeLog }, now) => {
+  const decide: DecidePrune = async (cluster, { listing, history, hasChangeLog, isStoreFull }, now) => {
     let state: ClusterState = await readClusterState(cluster, { listing, records: history, signal });
     const { stored } = state.decisions;
     const effective = resolveClusterPolicy(cluster, stored, options.overrides);
-    const policy = options.skipsPolicyGrace === true ? effective.promised : effective.findUndeletable(now);
+    const policy = effective.findUndeletable(now);
     const failures: KlosetStoreError[] = [];
     const fail = (message: string, advice: string | undefined, context?: ErrorContext): void =>
       void failures.push(new KlosetStoreError('prune.not-deleted', message, { advice, context }));
@@ -63,7 +65,14 @@ export function prune(
       isChangeLogKnown = false;
       fail(`the change log could not be listed: ${error.message.replace(/\.$/, '')}`, error.advice);
     }
-    const needed = await readNeeded(state, policy, now);
+    const undeletable = await readNeeded(state, policy, now);
+    // Backups cannot wait for space until a decision can no longer be undone.
+    const { promised, overruledWindowMs } = effective;
+    const minimum =
+      overruledWindowMs === undefined
+        ? await readMinimumIfSmaller(state, { policy, needed: undeletable }, promised, now)
+        : await readNeeded(state, promised, now);
+    const needed = minimum !== undefined && (await isStoreFull()) ? minimum : undeletable;
     const isRetained = (id: string): boolean => needed.snapshots.has(id) || !state.deletableIds.has(id);
     options.onLostPeriods?.(
       cluster.id,
@@ -90,6 +99,11 @@ export function prune(
       if (!dryRun && !violations.some(({ kind }) => kind === 'recovery-window'))
         await recordOverride(cluster, { kind: 'recovery-window' });
     }
+    if (overruledWindowMs !== undefined && needed !== minimum)
+      fail(
+        `the change log was kept for ${formatPolicyDuration(overruledWindowMs)}, as the stored policy requires while the store is not full`,
+        'Leave out --keep-change-log, or shorten the recovery window with `etcd-kloset policy set`.',
+      );
     return {
       snapshots: needed.snapshots,
       changeLog: isChangeLogKnown
@@ -113,4 +127,27 @@ export function prune(
     };
   };
   return pruneStore(store, ring, decide, options);
+}
+
+/** Returns what the current promise alone needs, if that would let the prune delete more. */
+async function readMinimumIfSmaller(
+  state: ClusterState,
+  { policy, needed }: { readonly policy: RetentionPolicy; readonly needed: Needed },
+  promised: RetentionPolicy,
+  now: Date,
+): Promise<Needed | undefined> {
+  const keptIds = [...state.deletableIds].filter((id) => needed.snapshots.has(id));
+  const hasLongerWindow =
+    policy.recoveryWindowMs > promised.recoveryWindowMs || policy.beforeFirstPolicy !== undefined;
+  if (keptIds.length === 0 && !hasLongerWindow) return undefined;
+  const minimum = await readNeeded(state, promised, now);
+  const isSmaller =
+    keptIds.some((id) => !minimum.snapshots.has(id)) ||
+    (state.segments ?? [])
+      .map(({ id }) => +parseIdTime(id))
+      .some(
+        (timeMs) =>
+          isChangeLogNeededAt(needed.changeLog, timeMs) && !isChangeLogNeededAt(minimum.changeLog, timeMs),
+      );
+  return isSmaller ? minimum : undefined;
 }

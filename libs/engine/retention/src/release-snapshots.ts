@@ -10,12 +10,12 @@ import { readClusterState, readNeeded, withChangeLog } from './read-history.ts';
 
 interface ReleaseOptions {
   /** Set if a user has named the rules, which then apply to the forgotten snapshots too. */
-  readonly skipsPolicyGrace?: boolean;
+  readonly ignoresRecentPolicies?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Releases snapshots that the policy keeps, so that prune deletes them. The key must be one that may weaken the policy.
+ * Releases snapshots that the policy keeps, so that prune deletes them after 48 hours. The key must be one that may weaken the policy.
  *
  * The rules would choose expired snapshots in their place, so those are released too. That must not end the protection of a
  * snapshot that a hold or a recent policy keeps, because the caller has not named it.
@@ -26,7 +26,7 @@ export async function releaseSnapshots(
   cluster: Cluster,
   ids: readonly string[],
   now: Date,
-  { skipsPolicyGrace = false, signal }: ReleaseOptions = {},
+  { ignoresRecentPolicies = false, signal }: ReleaseOptions = {},
 ): Promise<void> {
   const read = await readClusterState(cluster, { signal });
   const expiredIds = read.history.snapshots.flatMap(({ id, state }) =>
@@ -37,7 +37,11 @@ export async function releaseSnapshots(
   const { stored } = state.decisions;
   const storeTime = await cluster.store.storage.now().catch(() => now);
   const { promised: policy, findUndeletable } = resolveClusterPolicy(cluster, stored);
-  const before = await readNeeded(state, skipsPolicyGrace ? policy : findUndeletable(storeTime), storeTime);
+  const before = await readNeeded(
+    state,
+    ignoresRecentPolicies ? policy : findUndeletable(storeTime),
+    storeTime,
+  );
   const releasedIds = new Set([...ids, ...expiredIds.filter((id) => !before.snapshots.has(id))]);
   const snapshots = state.history.snapshots.map((each) =>
     releasedIds.has(each.id) ? { ...each, state: 'released' as const } : each,
@@ -50,6 +54,17 @@ export async function releaseSnapshots(
     'retention',
   );
   await recordForgetting(cluster, [...releasedIds], 'operator', now, signal);
+}
+
+/** Lists the released snapshots that prune still keeps for an undo. @throws StorageError */
+export async function listUndoableSnapshots(cluster: Cluster): Promise<string[]> {
+  const state = await withChangeLog(await readClusterState(cluster));
+  const now = await cluster.store.storage.now();
+  const policy = resolveClusterPolicy(cluster, state.decisions.stored).findUndeletable(now);
+  const needed = await readNeeded(state, policy, now);
+  return state.history.snapshots.flatMap(({ id, state }) =>
+    state === 'released' && needed.snapshots.get(id)?.includes('undoable') === true ? id : [],
+  );
 }
 
 /** Whether a key has forgotten the snapshot against the policy. Only the owner's settlement lists it again. */

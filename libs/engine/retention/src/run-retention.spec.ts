@@ -103,7 +103,7 @@ describe('a run of `forget`', () => {
   });
 
   it.each(['host', 'owner'] as const)(
-    'by the %s forgets for good what its own policy keeps, and revives nothing with looser rules',
+    'by the %s deletes after 48 hours what its own policy keeps, and revives nothing with looser rules',
     async (key) => {
       await setPolicy({ retention: { last: 2 } }, test[key]);
       const ids = await test.work(4);
@@ -119,7 +119,9 @@ describe('a run of `forget`', () => {
       });
       await test.forget(keepLast(1), test[key]);
       expect((await reviewHistory(test.host)).incidents).toEqual([]);
-      expect((await test.prune()).removed).toEqual(ids.slice(0, 3));
+      expect((await test.prune()).removed).toEqual(ids.slice(0, 2));
+      test.wait(48.1);
+      expect((await test.prune()).removed).toEqual([ids[2]]);
     },
   );
 
@@ -207,17 +209,18 @@ describe('a prune', () => {
     });
   });
 
-  it('deletes under a weaker policy after 48 hours, or at once on request', async () => {
+  it('deletes under a weaker policy after 48 hours, or at once in a full store', async () => {
+    await setPolicy({ retention: { last: 4 } });
+    const ids = await test.work(4);
     await setPolicy({ retention: { last: 3 } });
-    const ids = await test.work(3);
+    await test.forget();
+    test.wait(47.9);
+    expect((await test.prune()).removed).toEqual([]);
+    test.wait(0.2);
+    expect((await test.prune()).removed).toEqual(ids.slice(0, 1));
     await setPolicy({ retention: { last: 1 } });
     await test.forget();
-    const listRemoved = async (skipsPolicyGrace = false): Promise<readonly string[]> =>
-      (await test.prune({ dryRun: true, skipsPolicyGrace })).removed;
-    test.wait(47.9);
-    expect([await listRemoved(), await listRemoved(true)]).toEqual([[], ids.slice(0, 2)]);
-    test.wait(0.2);
-    expect(await listRemoved()).toEqual(ids.slice(0, 2));
+    expect((await test.pruneFullStore()).removed).toEqual(ids.slice(1, 3));
   });
 
   it('fails if a violation cannot be recorded, unless the store is full', async () => {

@@ -66,7 +66,10 @@ describe('forgetting one snapshot', () => {
     'under the policy of the %s, by the %s, with index %i, is a violation: %s',
     async (signer, key, index, isViolation) => {
       const ids = await backUpUnder({ retention: { last: 2 } }, 3, test[signer]);
-      expect(await requireForgettable(test[key], ids[index]!)).toEqual({ isViolation });
+      expect(await requireForgettable(test[key], ids[index]!)).toEqual({
+        isViolation,
+        overrulesPolicy: index === 1,
+      });
       await forgetSnapshot(test[key], ids[index]!, test.clock.now);
       const { incidents } = await reviewHistory(test.host);
       expect(incidents).toMatchObject(

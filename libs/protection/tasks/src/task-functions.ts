@@ -9,7 +9,6 @@ import {
   type PrunedCluster,
   type PruneRound,
   readFolderState,
-  resolveClusterPolicy,
   withMarkersBufferedIfFull,
   withMemoryCache,
   withReadMemo,
@@ -44,8 +43,6 @@ export interface TaskSettings extends Pick<ForgetOptions, 'labels'> {
   readonly replicate?: (() => Promise<TaskFailure | undefined>) | undefined;
   /** Replaces the plain plan of retention. If it resolves to undefined, nothing is forgotten. */
   readonly planRetention?: (cluster: Cluster) => Promise<ForgetPlan | undefined>;
-  /** See `RetentionPruneOptions`. */
-  readonly skipsPolicyGrace?: boolean;
   readonly pruneRound?: PruneRound;
   /** A handle from `withReadMemo` with which the caller has just read the cluster. */
   readonly reader?: Cluster | undefined;
@@ -146,16 +143,14 @@ async function applyRetention(
   state: FolderState | undefined,
 ): Promise<TaskOutcome> {
   const { settings, report, signal } = context;
-  const { overrides, dryRun = false } = settings;
+  const { dryRun = false } = settings;
   const cluster = { ...opened, store: withMarkersBufferedIfFull(withSharedChangeLogReads(opened.store)) };
   const plan = await planRetention(cluster, context);
   if (plan === undefined) return prune(cluster, context, state);
   const forgottenIds = dryRun ? [] : await runRetentionTask(plan, report.warn, signal);
   report.note(`forgot ${formatCountWithNoun(forgottenIds.length, 'snapshot')}`);
   for (const id of plan.unreadable) report.warn(`snapshot ${id} cannot be read, so it is kept`);
-  const source = resolveClusterPolicy(cluster, plan.stored, overrides).findSource('retention');
-  const skipsPolicyGrace = settings.skipsPolicyGrace === true || source === 'variable' || source === 'host';
-  const outcome = await prune(cluster, { ...context, settings: { ...settings, skipsPolicyGrace } }, state);
+  const outcome = await prune(cluster, context, state);
   return { ...outcome, plan, forgottenIds };
 }
 
@@ -164,8 +159,8 @@ async function prune(
   { settings, report, signal }: TaskContext,
   state: FolderState | undefined,
 ): Promise<TaskOutcome> {
-  const { overrides, dryRun = false, skipsPolicyGrace, pruneRound: round } = settings;
-  const options = { clusterIds: new Set([id]), overrides, dryRun, skipsPolicyGrace, round, signal };
+  const { overrides, dryRun = false, pruneRound: round } = settings;
+  const options = { clusterIds: new Set([id]), overrides, dryRun, round, signal };
   const pruned = (await runPruneTask(store, ring, options, report.warn, state?.current)).clusters[0]!;
   for (const warning of pruned.warnings) if (warning !== pruned.stopped?.message) report.warn(warning);
   report.note(

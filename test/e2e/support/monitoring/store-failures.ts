@@ -46,7 +46,7 @@ export const STORE_FAILURES: readonly FailureRow[] = [
       await site.command(['policy', 'set', '--cluster', 'prod', '--keep-last', '9', '--yes']);
       const snapshot = await site.backUp();
       await site.backUp();
-      await site.command(['forget', snapshot, '--key-file', key], 1);
+      await site.command(['forget', snapshot, '--key-file', key, '--cluster', 'prod', '--yes'], 1);
     },
     says: /a maintenance key/,
     remedy: (site) => site.command(['policy', 'reverse', '--cluster', 'prod', '--yes']),

@@ -234,11 +234,11 @@ export interface CommandOptions {
     & Values<'store' | 'retryTimeout' | 'cluster' | 'asOf' | 'readAllWithin' | 'tempDir' | 'thaw' | 'thawDays' | 'thawPrices' | 'keyCommand' | 'storeId'>
     & Lists<'keyFile' | 'passphraseFile'>;
   'forget':
-    & Flags<'dryRun' | 'prune' | 'undo' | 'cache' | 'json' | 'quiet'>
+    & Flags<'dryRun' | 'prune' | 'undo' | 'yes' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'keepLast' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'keepWithin' | 'timeZone' | 'backupInterval' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'label' | 'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'prune':
-    & Flags<'dryRun' | 'cache' | 'json' | 'quiet'>
+    & Flags<'dryRun' | 'yes' | 'cache' | 'json' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'keepChangeLog' | 'cacheDir' | 'keyCommand' | 'storeId'>
     & Lists<'ignoreNamespace' | 'ignorePrefix' | 'keyFile' | 'passphraseFile'>;
   'locks list':

@@ -18,7 +18,9 @@ import {
   newStore,
   putRecord,
   sampleRows,
+  SPACE_PROBE,
 } from '@etcd-kloset/kloset/testing';
+import { type Storage, StorageError } from '@etcd-kloset/storage';
 import { HOUR_MS } from '@etcd-kloset/timing';
 import { applyForgetPlan, type ForgetOptions, planForget } from '../forget.ts';
 import { extendLocks } from '../locks.ts';
@@ -116,6 +118,17 @@ export class FollowedCluster {
   ): Promise<Awaited<ReturnType<typeof prune>>['clusters'][number]> {
     const { store, ring } = this.host;
     return (await prune(store, ring, { now: () => this.clock.now, ...options })).clusters[0]!;
+  }
+
+  /** Prunes while the store has no space for a chunk. */
+  async pruneFullStore(options?: RetentionPruneOptions): ReturnType<FollowedCluster['prune']> {
+    const { store, ring } = this.host;
+    const put: Storage['put'] = (name, parts, putOptions) =>
+      name === SPACE_PROBE
+        ? Promise.reject(new StorageError('storage.full', 'The disk is full.'))
+        : store.storage.put(name, parts, putOptions);
+    const fullStore = { ...store, storage: { ...store.storage, put } };
+    return (await prune(fullStore, ring, { now: () => this.clock.now, ...options })).clusters[0]!;
   }
 
   /** @returns the ids of the snapshots whose locks were renewed */

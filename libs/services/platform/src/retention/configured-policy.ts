@@ -156,11 +156,6 @@ export function resolveTargetPolicy(
     .listed;
 }
 
-interface RecordingResult {
-  /** Whether the store had no space for a changed policy. */
-  readonly isStoreFull: boolean;
-}
-
 interface Context {
   readonly config: Pick<Configuration, 'stores' | 'webhooks'>;
   readonly log: Pick<Logger, 'warn'>;
@@ -178,12 +173,12 @@ export async function recordConfiguredPolicy(
   store: string,
   cluster: Cluster,
   definition: ClusterDefinition | undefined,
-): Promise<RecordingResult> {
+): Promise<void> {
   const journal = await listJournalForPolicy(cluster);
   const stored = await readPolicy(cluster, journal);
-  const tolerateRejection = (writing: Promise<unknown>): Promise<RecordingResult> =>
+  const tolerateRejection = (writing: Promise<unknown>): Promise<void> =>
     writing.then(
-      () => ({ isStoreFull: false }),
+      () => undefined,
       (error: unknown) => {
         if (!isStorageError(error) || !['storage.full', 'storage.denied'].includes(error.code)) throw error;
         log.warn('The policy of a cluster could not be recorded.', {
@@ -191,7 +186,6 @@ export async function recordConfiguredPolicy(
           cluster: definition?.name ?? cluster.id,
           error,
         });
-        return { isStoreFull: error.code === 'storage.full' };
       },
     );
   const storeRules = selectStoreRules(config, store, definition, stored);
@@ -202,8 +196,8 @@ export async function recordConfiguredPolicy(
     stored.rejected.length === 0 &&
     describe(storeRules) !== describe(stored.storeRules)
   ) {
-    const result = await tolerateRejection(recordStoreRules(cluster, storeRules, 'services'));
-    if (storeRules !== undefined) return result;
+    await tolerateRejection(recordStoreRules(cluster, storeRules, 'services'));
+    if (storeRules !== undefined) return;
   }
   const wouldOverruleOwner = cluster.ring.role === 'owner' && stored.signer === 'owner';
   if (
@@ -212,7 +206,7 @@ export async function recordConfiguredPolicy(
     wouldOverruleOwner ||
     stored.rejected.length > 0
   )
-    return { isStoreFull: false };
+    return;
   const record = (from: ClusterDefinition, dryRun: boolean) =>
     recordPolicy(
       cluster,
@@ -232,7 +226,7 @@ export async function recordConfiguredPolicy(
     });
   // Redis is not trusted, so a change is recorded only from the definition in the store.
   const confirmed = isChanged ? await registry.getFromStore(definition.name) : undefined;
-  return confirmed === undefined ? { isStoreFull: false } : tolerateRejection(record(confirmed, false));
+  if (confirmed !== undefined) await tolerateRejection(record(confirmed, false));
 }
 
 /**

@@ -65,6 +65,7 @@ export function withMarkersBufferedIfFull(store: Store): Store {
   return {
     ...store,
     writeDeferredMarkers,
+    hasDeferredMarkers: () => deferredMarkers.size > 0,
     storage: wrapStorage(
       () => storage,
       (_operation, options, send) => send(storage, options),

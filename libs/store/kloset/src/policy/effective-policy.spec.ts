@@ -1,5 +1,6 @@
 import { DAY_MS, HOUR_MS } from '@etcd-kloset/timing';
 import { type KeyRole } from '../keys/key-ring.ts';
+import { listPolicyChanges } from './compare-policies.ts';
 import { resolvePolicy } from './effective-policy.ts';
 import { DEFAULT_POLICY, type ProtectionPolicy } from './protection-policy.ts';
 
@@ -41,9 +42,17 @@ describe('the effective policy', () => {
     );
     expect(keeper!.isWindowRefused).toBe(true);
     expect(keeper!.findSource('recoveryWindowMs')).toBe('owner');
-    expect(keeper!.promised).toEqual(POLICY);
+    expect(listPolicyChanges(POLICY, { ...POLICY, ...keeper!.promised })).toEqual([]);
     expect(keeper!.policy.massDeletion).toMatchObject(overrides.option.massDeletion);
-    expect(owner!.findUndeletable(NOW)).toMatchObject(overrides.option);
+    expect(owner!.promised).toMatchObject({
+      recoveryWindowMs: DAY_MS,
+      massDeletion: { ignoreNamespaces: [] },
+    });
+    expect([keeper!.overruledWindowMs, owner!.overruledWindowMs]).toEqual([undefined, 30 * DAY_MS]);
+    expect(owner!.findUndeletable(NOW)).toMatchObject({
+      recoveryWindowMs: 30 * DAY_MS,
+      massDeletion: { ignoreNamespaces: [] },
+    });
   });
 
   it("does not let the configuration weaken the owner's policy", () => {

@@ -3,7 +3,7 @@
  *
  * Invariants:
  * - No override makes a key that is weaker than the owner's delete what the owner's policy keeps.
- * - An override can only add to what is locked and copied.
+ * - An override can only add to what is locked and copied, and to what prune keeps in a store that is not full.
  */
 import { type LockTerms } from '@etcd-kloset/storage';
 import { HOUR_MS } from '@etcd-kloset/timing';
@@ -50,6 +50,8 @@ export type RetentionValues = Pick<
 > & {
   /** Set while a cluster's first policy can still be corrected. Having no policy keeps everything, apart from a named window. */
   readonly beforeFirstPolicy?: { readonly until: Date; readonly recoveryWindowMs: number } | undefined;
+  /** What a user has forgotten against the policy, or unpinned, since this time stays, so that the user can undo it. */
+  readonly undoableSince?: Date | undefined;
 };
 
 export interface EffectivePolicy {
@@ -59,6 +61,8 @@ export interface EffectivePolicy {
   readonly hasRules: boolean;
   /** Whether an override asks for a shorter recovery window than the owner's, which applies instead. */
   readonly isWindowRefused: boolean;
+  /** The stored recovery window, if an override asks for a shorter one that this key may apply. Only a full store gets that. */
+  readonly overruledWindowMs: number | undefined;
   /** The period that the address asks for, if it is longer than the stored one, which applies instead. */
   readonly refusedLockDays: number | undefined;
   /** The first lock of a new object. The address may make it shorter than the period to which locks are extended. */
@@ -67,7 +71,7 @@ export interface EffectivePolicy {
   readonly listed: RetentionValues;
   /** What stays restorable even if it is hidden. The rules that a user names change only the list. */
   readonly promised: RetentionValues;
-  /** What scheduled maintenance does not delete: `promised`, and what the policies of the last 48 hours kept. */
+  /** What prune does not delete unless the store is full: `promised`, and what the stored policies of the last 48 hours kept. */
   readonly findUndeletable: (now: Date) => RetentionValues;
   /** What is locked and copied: all of the above, and whatever a program without the overrides keeps. */
   readonly findProtected: (now: Date) => RetentionValues;
@@ -83,7 +87,7 @@ interface PolicyContext {
 
 export const KEEP_ALL: RetentionRules = { last: -1 };
 
-/** Scheduled maintenance deletes under a weaker policy only after this time, so that a mistake can be corrected. */
+/** Prune deletes under a weaker policy, or against the policy, only after this time, so that a mistake can be corrected. */
 const POLICY_GRACE_MS = 48 * HOUR_MS;
 
 /** A monitor keeps only `policy` and the owner's layer. */
@@ -107,29 +111,35 @@ export function resolvePolicy(
   const ownerLimits = role === 'owner' ? undefined : owner;
   const minWindowMs = ownerLimits?.recoveryWindowMs ?? 0;
   const isWindowRefused = (named.recoveryWindowMs ?? Infinity) < minWindowMs;
-  const window = named.recoveryWindowMs !== undefined && {
-    recoveryWindowMs: Math.max(named.recoveryWindowMs, minWindowMs),
-  };
+  const window =
+    named.recoveryWindowMs === undefined
+      ? undefined
+      : { recoveryWindowMs: Math.max(named.recoveryWindowMs, minWindowMs) };
   const lock = configured.lock ?? addressLock;
-  // Any key may silence its own alerts, but only one that may weaken the policy can release a hold by calling a loss routine.
-  const permitted: PolicyValues = {
-    ...window,
-    massDeletion: ownerLimits === undefined ? named.massDeletion : {},
-  };
   const policy = { ...applyValues(configured, { ...named, ...window }), lock };
   const deletionPolicy = overrides.configuration ? configured : getDeletionPolicy(stored);
-  const promised = withPolicyValues(toPromise(stored, deletionPolicy), permitted);
+  // An override may silence its program's alerts, but it cannot release a stored policy's hold by calling a loss routine.
+  const addOverrides = (promise: ProtectionPolicy): ProtectionPolicy => {
+    const overridden = withPolicyValues(promise, {
+      ...window,
+      massDeletion: ownerLimits ? {} : named.massDeletion,
+    });
+    if (deletionPolicy === undefined) return overridden;
+    const { recoveryWindowMs, massDeletion } = strengthenPolicy(promise, overridden);
+    return { ...promise, recoveryWindowMs, massDeletion };
+  };
+  const promised = { ...addOverrides(toPromise(stored, deletionPolicy)), ...window };
   const listed = {
     ...promised,
     retention: named.retention ?? promised.retention,
     snapshotIntervalMs: named.snapshotIntervalMs ?? promised.snapshotIntervalMs,
   };
   const findUndeletable = (now: Date): ProtectionPolicy =>
-    withPolicyValues(toRecentPromise(stored, deletionPolicy, now), permitted);
+    addOverrides(toRecentPromise(stored, deletionPolicy, now));
   const withFirstPolicy = (values: RetentionValues, now: Date): RetentionValues => {
     const until = stored.history?.find(({ signer }) => signer !== 'writer')?.time;
     return until !== undefined && +until > +now - POLICY_GRACE_MS
-      ? { ...values, beforeFirstPolicy: { until, recoveryWindowMs: permitted.recoveryWindowMs ?? Infinity } }
+      ? { ...values, beforeFirstPolicy: { until, recoveryWindowMs: window?.recoveryWindowMs ?? Infinity } }
       : values;
   };
   return {
@@ -144,11 +154,18 @@ export function resolvePolicy(
     },
     hasRules: policy.retention !== undefined || [{ policy }, ...(stored.history ?? [])].some(hasExpiry),
     isWindowRefused,
+    overruledWindowMs:
+      deletionPolicy !== undefined && promised.recoveryWindowMs < deletionPolicy.recoveryWindowMs
+        ? deletionPolicy.recoveryWindowMs
+        : undefined,
     refusedLockDays: lock && addressLock && addressLock.days > lock.days ? addressLock.days : undefined,
     firstLock: lock && addressLock ? { ...addressLock, days: Math.min(addressLock.days, lock.days) } : lock,
     listed,
     promised,
-    findUndeletable: (now) => withFirstPolicy(findUndeletable(now), now),
+    findUndeletable: (now) => ({
+      ...withFirstPolicy(findUndeletable(now), now),
+      undoableSince: promised.retention && new Date(+now - POLICY_GRACE_MS),
+    }),
     findProtected: (now) =>
       withFirstPolicy(
         [findUndeletable(now), listed].reduce(

@@ -75,9 +75,13 @@ async function runPruneSteps(run: PruneRun): Promise<void> {
   await run.deletionLists.refresh(getModificationTimes(listing.deletionLists));
   const { add, buildListing } = createListingBuilder();
   for (const object of listing.objects) add(object, parseObjectName(object.name));
+  // The credentials of a single cluster may not write the probe, so a rejected marker counts too.
+  const isStoreFull = async (): Promise<boolean> =>
+    !run.options.dryRun &&
+    (run.cluster.store.hasDeferredMarkers?.() === true || run.options.isStoreTooFullForChunk());
   const decision = await run.options.decide(
     run.cluster,
-    { listing: buildListing(), history, hasChangeLog: run.options.hasChangeLog },
+    { listing: buildListing(), history, hasChangeLog: run.options.hasChangeLog, isStoreFull },
     startedAt,
   );
   for (const failure of decision.failures ?? []) run.recordFailure(failure);

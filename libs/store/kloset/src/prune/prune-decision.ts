@@ -23,6 +23,8 @@ export type DecidePrune = (
     readonly listing: ClusterListing;
     readonly history: SnapshotHistory;
     readonly hasChangeLog: boolean;
+    /** It may upload a whole chunk, so call it only if the answer matters. It is false in a dry run. */
+    readonly isStoreFull: () => Promise<boolean>;
   },
   now: Date,
 ) => Promise<PruneDecision>;

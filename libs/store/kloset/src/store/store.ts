@@ -32,6 +32,8 @@ export interface Store {
   readonly restoreRootFiles?: (() => Promise<void>) | undefined;
   /** Set by `withMarkersBufferedIfFull`. It writes the markers of a cluster's folder that are only in memory. */
   readonly writeDeferredMarkers?: ((cluster: string) => Promise<void>) | undefined;
+  /** Set by `withMarkersBufferedIfFull`. It says whether the store has rejected a marker for lack of space. */
+  readonly hasDeferredMarkers?: (() => boolean) | undefined;
   /** Set if the storage is read-only, and the API writes the records of this reader. */
   readonly recorder?: Recorder | undefined;
 }
