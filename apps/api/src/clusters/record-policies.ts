@@ -1,5 +1,5 @@
-import { clusterByName, listClusterIds } from '@etcd-kloset/kloset';
-import { backsItselfUp, type Boot, recordConfiguredPolicy } from '@etcd-kloset/platform';
+import { clusterByName, isObjectError, listClusterIds } from '@etcd-kloset/kloset';
+import { backsItselfUp, type Boot, PlatformError, recordConfiguredPolicy } from '@etcd-kloset/platform';
 import { mapWithYields } from '@etcd-kloset/timing';
 
 /**
@@ -25,8 +25,18 @@ export function createPolicyRecorder(
           if (signal.aborted) return;
           const cluster = clusterByName(store, ring, definition.name);
           if (!existingIds.has(cluster.id)) continue;
-          await recordConfiguredPolicy(boot, name, cluster, definition);
-          isRecordedByDefinition.set(JSON.stringify(definition), true);
+          const isRecorded = await recordConfiguredPolicy(boot, name, cluster, definition).then(
+            () => true,
+            (error: unknown) => {
+              if (!isObjectError(error) && !(error instanceof PlatformError)) throw error;
+              log.debug('Could not record the policy of a cluster. The next round tries again.', {
+                cluster: definition.name,
+                error,
+              });
+              return false;
+            },
+          );
+          isRecordedByDefinition.set(JSON.stringify(definition), isRecorded);
         }
       } catch (error) {
         log.debug('Could not record the policies of a store. The next round tries again.', {

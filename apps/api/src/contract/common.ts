@@ -201,6 +201,7 @@ export const storeParams = z.object({ store });
 
 /** The common errors of a store that has not been reached since startup. */
 export const STORE_UNAVAILABLE = [
+  'cluster.unreadable',
   'storage.unreachable',
   'storage.missing',
   'store.not-a-store',

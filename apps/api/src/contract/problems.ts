@@ -74,6 +74,7 @@ const LIBRARY_STATUSES = {
   'cluster.invalid': 422,
   'cluster.credentials-required': 422,
   'store.bad-definition': 422,
+  'cluster.unreadable': 503,
   'credentials.unreadable': 503,
   'cluster.other-store': 409,
   'store.unknown': 404,

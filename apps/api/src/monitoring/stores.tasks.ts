@@ -139,7 +139,7 @@ function startClusterRegistrySync({ log, registry }: Pick<Boot, 'log' | 'registr
       isRebuildDue = true;
       throw error;
     });
-    isRebuildDue ||= definitionProblems.some(({ kind }) => kind === 'unreachable');
+    isRebuildDue ||= definitionProblems.some(({ kind, isRefused }) => kind === 'unreachable' || isRefused);
     for (const { message, ...problem } of definitionProblems) {
       if (loggedProblemMessages.has(message)) continue;
       const logMessage =

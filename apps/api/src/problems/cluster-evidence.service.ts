@@ -91,7 +91,7 @@ export class ClusterEvidenceService {
 
   #readStored(cluster: RegisteredCluster, now: Date): ClusterEvidence {
     const { name, store } = cluster;
-    const { reading, error } = this.readings.get(cluster);
+    const { reading, error, refusedObject } = this.readings.get(cluster);
     const { stored = NOTHING_STORED, checkedAt = now } = reading ?? {};
     const evidence = toClusterEvidence(name, store, stored, {
       now: checkedAt,
@@ -111,7 +111,8 @@ export class ClusterEvidenceService {
         !this.etcdProbes.wasRecentlyTested(name) && {
           undecided: [...(evidence.undecided ?? []), 'etcd.unavailable', 'backup.blocked'],
         }),
-      ...(reading === undefined && !isEmpty && { backups: undefined }),
+      ...(reading === undefined && (!isEmpty || refusedObject !== undefined) && { backups: undefined }),
+      refusedObject,
       // The comparison of the stores reports the failed copies of this installation.
       ...(this.boot.stores.config(store).replicateTo.length > 0 && {
         failedTasks: evidence.failedTasks?.filter(({ task }) => task !== 'copies'),

@@ -155,12 +155,12 @@ export class InstallationEvidenceService {
       // A cluster that falls back to an older definition is not reported as left out, because it is still backed up.
       leftOut: registry
         .listProblems()
-        .flatMap(({ kind, store, cluster, message }) =>
+        .flatMap(({ kind, store, cluster, message, isRefused }) =>
           kind === 'unreadable' &&
           store === name &&
           cluster !== undefined &&
-          storeByRegisteredCluster?.has(cluster) === false
-            ? [{ cluster, message }]
+          (isRefused || storeByRegisteredCluster?.has(cluster) === false)
+            ? [{ cluster, message, isRefused }]
             : [],
         ),
       otherClusters:

@@ -3,7 +3,14 @@ import { serialize } from 'node:v8';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { type ClusterReading, toKeptSnapshot, updateReading } from '@etcd-kloset/health';
 import { listChangedClusters, toRedisError } from '@etcd-kloset/jobs/internal';
-import { type Cluster, clusterByName, type JournalObject, JOURNAL_TOLERANCE_MS } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  clusterByName,
+  concernsOnlyCluster,
+  isRefusedObjectError,
+  type JournalObject,
+  JOURNAL_TOLERANCE_MS,
+} from '@etcd-kloset/kloset';
 import { BOOT, type Boot, type RegisteredCluster } from '@etcd-kloset/platform';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
@@ -28,6 +35,8 @@ interface Entry {
   reading?: ReplicaReading | undefined;
   error?: string | undefined;
   cause?: unknown;
+  /** The storage's error for an object of this cluster, if the rest of the store can be read. */
+  refusedObject?: string | undefined;
   /** The reported changes that the reading does not include. */
   readonly pendingChangeIds: Set<string>;
   /** When the last update began, by `performance.now()`. */
@@ -66,7 +75,7 @@ export class ReadingsService {
     this.#redisMonitor = redisMonitor;
   }
 
-  get({ name, store }: ClusterPlace): Readonly<Pick<Entry, 'reading' | 'error' | 'cause'>> {
+  get({ name, store }: ClusterPlace): Readonly<Pick<Entry, 'reading' | 'error' | 'cause' | 'refusedObject'>> {
     return this.#entries.get(`${store} ${name}`) ?? {};
   }
 
@@ -120,7 +129,7 @@ export class ReadingsService {
     // Concurrent callers share an update that has begun after their call.
     if (entry.updatedAt > calledAt && !this.isOutdated(place)) return;
     entry.update = this.#updateEntry(place, entry, maxAges)
-      .catch((error: unknown) => {
+      .catch(async (error: unknown) => {
         const message = `The cluster's backups cannot be read: ${isKlosetError(error) ? error.message : 'See the API log.'}`;
         if (entry.error !== message)
           this.#boot.log.warn('The state of a cluster cannot be read.', {
@@ -128,10 +137,17 @@ export class ReadingsService {
             store: place.store,
             error,
           });
-        Object.assign(entry, { error: message, cause: error });
+        const refusedObject = await this.#describeRefusedObject(place, error);
+        Object.assign(entry, { error: message, cause: error, refusedObject });
       })
       .finally(() => (entry.update = undefined));
     await entry.update;
+  }
+
+  async #describeRefusedObject({ store }: ClusterPlace, error: unknown): Promise<string | undefined> {
+    if (!isRefusedObjectError(error)) return undefined;
+    const opened = await this.#boot.stores.open(store, 'read').catch(() => undefined);
+    return opened && (await concernsOnlyCluster(opened.store, error)) ? error.message : undefined;
   }
 
   async #updateEntry(place: ClusterPlace, entry: Entry, maxAges: MaxAges): Promise<void> {
@@ -179,6 +195,7 @@ export class ReadingsService {
     for (const id of changeIds) entry.pendingChangeIds.delete(id);
     Object.assign(entry, {
       cause: undefined,
+      refusedObject: undefined,
       error: isTooLarge ? 'The newest snapshot records are too large to be assessed.' : undefined,
     });
     if (isTooLarge) return;

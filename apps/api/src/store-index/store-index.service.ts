@@ -2,6 +2,7 @@ import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import {
   type Cluster,
   clusterById,
+  ignoreObjectError,
   listAccessibleClusterIds,
   listDeletedClusters,
   readClusterDefinition,
@@ -110,7 +111,7 @@ export class StoreIndexService {
     this.#lastSearchMsByStore.set(name, performance.now());
     const { store, ring } = await this.#boot.stores.open(name, 'read');
     await mapConcurrently(await listAccessibleClusterIds(store, ring), REQUESTS_AT_ONCE, async (folder) => {
-      if ((await store.storage.stat(snapshotRecordName(folder, snapshot))) !== undefined)
+      if ((await ignoreObjectError(store.storage.stat(snapshotRecordName(folder, snapshot)))) !== undefined)
         await this.#updateFolder(name, clusterById(store, ring, folder));
     });
   }
@@ -133,7 +134,7 @@ export class StoreIndexService {
     const names = this.#names.get(store)!;
     const name =
       names.get(cluster.id) ??
-      (await readClusterDefinition(cluster))?.name ??
+      (await ignoreObjectError(readClusterDefinition(cluster)))?.name ??
       (await readClusterName(cluster));
     if (name === undefined || name === cluster.id) return undefined;
     names.set(cluster.id, name);

@@ -5,8 +5,13 @@ import {
   readClusterAudit,
   resolveReportPeriod,
 } from '@etcd-kloset/audit';
-import { listClusters, requireKnownClusterName, selectClusters } from '@etcd-kloset/kloset';
-import { mapConcurrently } from '@etcd-kloset/timing';
+import {
+  type Cluster,
+  listClusters,
+  mapReadableClusters,
+  requireKnownClusterName,
+  selectClusters,
+} from '@etcd-kloset/kloset';
 import { type auditOptions } from '../commands/audit.ts';
 import { type Action } from '../commands/command.ts';
 import { formatCountWithNoun, formatDuration, formatTime } from '../output/format.ts';
@@ -20,14 +25,23 @@ export const printAuditReport: Action<typeof auditOptions> = async (invocation) 
     throw new UsageError('--csv and --json cannot be combined.', 'Give one of them.');
   const now = new Date();
   const period = resolveReportPeriod(options, now);
+  const refusals: string[] = [];
   const clusters = await withStore(invocation, 'read', async (store, ring) => {
     await requireKnownClusterName(store, ring, options.cluster);
     const named = options.cluster === undefined ? await listClusters(store, ring) : [];
     const names = new Map(named.map(({ cluster, name }) => [cluster.id, name]));
     // A cluster whose name is unreadable is reported under its id.
-    return mapConcurrently(await selectClusters(store, ring, options.cluster), 4, (cluster) =>
-      readClusterAudit(cluster, options.cluster ?? names.get(cluster.id) ?? cluster.id, period, now),
+    const getName = ({ id }: Cluster): string => options.cluster ?? names.get(id) ?? id;
+    const audits = await mapReadableClusters(
+      await selectClusters(store, ring, options.cluster),
+      async (cluster) => [await readClusterAudit(cluster, getName(cluster), period, now)],
+      (cluster, { message }) => {
+        refusals.push(`the report lacks ${getName(cluster)}: ${message}`);
+        return [];
+      },
+      4,
     );
+    return audits.flat();
   });
   clusters.sort((a, b) => (a.cluster < b.cluster ? -1 : 1));
   if (clusters.length === 0) report.warn('the store has no clusters');
@@ -46,7 +60,8 @@ export const printAuditReport: Action<typeof auditOptions> = async (invocation) 
     report.warn(
       `the report of ${cluster} lacks ${formatCountWithNoun(unreadable, 'unreadable object')}. Use a current key, and run \`etcd-kloset check\``,
     );
-  return incomplete.length === 0 ? 0 : 1;
+  refusals.forEach(report.warn);
+  return incomplete.length + refusals.length === 0 ? 0 : 1;
 };
 
 function formatFleetTable(audits: readonly ClusterAudit[]): string {

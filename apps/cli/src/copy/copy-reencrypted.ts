@@ -9,7 +9,9 @@ import {
   type Store,
   isCopiedEntry,
   isDecisionEntry,
+  isRefusedObjectError,
   listJournal,
+  mapReadableClusters,
 } from '@etcd-kloset/kloset';
 import {
   rethrowUnlessSnapshotError,
@@ -22,7 +24,8 @@ import { listSnapshotChunks } from '@etcd-kloset/restore';
 import { findUncopiedPins, pinSnapshot } from '@etcd-kloset/retention';
 import { type ExitCode } from '../commands/command.ts';
 import { type CopyOutcome, NO_KEY_FILES, type SnapshotOutcome } from './copy-outcome.ts';
-import { type ClusterChunks, type CopyWork } from './copy-same-keys.ts';
+import { type ClusterSnapshots } from './choose-snapshots.ts';
+import { type ClusterChunks, type CopyWork, reportUncopiedCluster } from './copy-same-keys.ts';
 
 /** The keys to decrypt the source and to encrypt for the destination. */
 export interface CopyKeys {
@@ -54,7 +57,7 @@ export async function copyWithReencryption(
   const clusterIdsWithChangeLog = await listClustersWithChangeLog(from);
   let changeLogObjectCount = 0;
   let changeLogIncomplete = false;
-  for (const { cluster, snapshots, recoveryWindowMs } of chosenSnapshots) {
+  const copyCluster = async ({ cluster, snapshots, recoveryWindowMs }: ClusterSnapshots): Promise<void> => {
     const sourceCluster = clusterById(from, rings.from, cluster);
     const { markers } = await listClusterObjects(sourceCluster, signal);
     for (const [index, id] of snapshots.entries()) {
@@ -95,7 +98,7 @@ export async function copyWithReencryption(
     }
     const successfulOutcomes = outcomes.filter((each) => each.cluster === cluster && each.state !== 'failed');
     const sourceClusterName = successfulOutcomes.at(-1)?.clusterName;
-    if (sourceClusterName === undefined) continue;
+    if (sourceClusterName === undefined) return;
     const targetCluster = clusterByName(to, rings.to, sourceClusterName);
     if (!dryRun) {
       await copyPins(sourceCluster, targetCluster, work);
@@ -105,7 +108,7 @@ export async function copyWithReencryption(
       report.note(
         `the audit trail of ${sourceClusterName} stays in the source, because the keys differ. To keep it, run \`etcd-kloset audit --csv\` there`,
       );
-    if (clusterIdsWithChangeLog?.has(cluster) !== true) continue;
+    if (clusterIdsWithChangeLog?.has(cluster) !== true) return;
     const { snapshots: targetSnapshotIds } = await listClusterObjects(targetCluster, signal);
     const targetSnapshotIdsAfterCopy = [
       ...targetSnapshotIds,
@@ -119,7 +122,12 @@ export async function copyWithReencryption(
     );
     changeLogObjectCount += changeLogCopyResult.objects;
     changeLogIncomplete ||= changeLogCopyResult.isIncomplete === true;
-  }
+  };
+  await mapReadableClusters(
+    chosenSnapshots,
+    copyCluster,
+    ({ cluster }, error) => void reportUncopiedCluster(work, cluster, error),
+  );
   return {
     keys: 'different',
     snapshots: outcomes,
@@ -177,7 +185,7 @@ async function listChunksOfUncopiedSnapshots(
         );
         for (const [digest, size] of neededChunks) chunkSizesByDigest.set(digest, size);
       } catch (error) {
-        rethrowUnlessSnapshotError(error);
+        if (!isRefusedObjectError(error)) rethrowUnlessSnapshotError(error);
       }
     }
     clusterChunks.push({ cluster, chunks: chunkSizesByDigest });

@@ -1,4 +1,4 @@
-import { type KeyRing, type Store } from '@etcd-kloset/kloset';
+import { type KeyRing, mapReadableClusters, type Store } from '@etcd-kloset/kloset';
 import {
   copyChangeLog,
   copyJournal,
@@ -52,10 +52,12 @@ export async function copyWithSameKeys(
 ): Promise<CopyOutcome | ExitCode> {
   const { from, to, chosenSnapshots, dryRun, minReadBackBytes, onSkipped, report, signal } = work;
   const planOptions = { ring, minReadBackBytes, onSkipped, warn: report.warn, signal };
-  const clusterCopyPlans: CopyPlan[] = [];
-  for (const { cluster: clusterId, snapshots } of chosenSnapshots) {
-    clusterCopyPlans.push(await planCopy(from, to, clusterId, snapshots, planOptions));
-  }
+  const plans = await mapReadableClusters(
+    chosenSnapshots,
+    async ({ cluster, snapshots }) => [await planCopy(from, to, cluster, snapshots, planOptions)],
+    ({ cluster }, error) => reportUncopiedCluster(work, cluster, error),
+  );
+  const clusterCopyPlans = plans.flat();
   if (!dryRun) {
     const retrievalExitCode = await work.retrieveColdChunks(clusterCopyPlans);
     if (retrievalExitCode !== undefined) return retrievalExitCode;
@@ -93,14 +95,13 @@ export async function copyWithSameKeys(
     changeLogTotals.ignored += changeLogCopyResult.ignored ?? 0;
     changeLogTotals.isIncomplete ||= changeLogCopyResult.isIncomplete === true;
   };
-  for (const plan of clusterCopyPlans) {
+  const copyCluster = async (plan: CopyPlan): Promise<void> => {
     const outcomeRecorder = createOutcomeRecorder(work, plan.cluster, outcomes);
     outcomeRecorder.recordFailures(plan.failed);
     outcomeRecorder.recordWithState('present', plan.present);
     if (dryRun) {
       outcomeRecorder.recordWithState('missing', plan.missing);
-      await copyPlannedChangeLog(plan);
-      continue;
+      return copyPlannedChangeLog(plan);
     }
     const { copied: copiedSnapshotIds, failed: failedCopies } = await copyPlannedSnapshots(from, to, plan, {
       signal,
@@ -110,7 +111,12 @@ export async function copyWithSameKeys(
     outcomeRecorder.recordWithState('copied', copiedSnapshotIds);
     outcomeRecorder.recordFailures(failedCopies);
     await copyPlannedChangeLog(plan);
-  }
+  };
+  await mapReadableClusters(
+    clusterCopyPlans,
+    copyCluster,
+    ({ cluster }, error) => void reportUncopiedCluster(work, cluster, error),
+  );
   const plannedTotals = {
     objects: clusterCopyPlans.reduce((sum, plan) => sum + plan.objects, changeLogTotals.objects),
     bytes: expectedBytes + changeLogTotals.bytes,
@@ -124,6 +130,16 @@ export async function copyWithSameKeys(
     ...(dryRun ? plannedTotals : { objects: copiedObjectCount, bytes: copiedBytes }),
     keyFiles: keyFileCopyResult,
   };
+}
+
+/** @returns an empty list, which stands for the cluster in a list of results */
+export function reportUncopiedCluster(
+  { clusterNamesById, onSkipped }: Pick<CopyWork, 'clusterNamesById' | 'onSkipped'>,
+  cluster: string,
+  { message }: Error,
+): never[] {
+  onSkipped(`${clusterNamesById.get(cluster) ?? cluster} was not copied completely: ${message}`);
+  return [];
 }
 
 function createOutcomeRecorder(

@@ -7,6 +7,7 @@ import {
   type KeyRing,
   listClusterObjects,
   listClusters,
+  mapReadableClusters,
   listIds,
   markerName,
   type Store,
@@ -18,7 +19,12 @@ import { type copyOptions } from '../commands/copy.ts';
 import { chooseSnapshots, type ClusterSnapshots, sortLatestLast } from './choose-snapshots.ts';
 import { type CopyOutcome } from './copy-outcome.ts';
 import { copyWithReencryption } from './copy-reencrypted.ts';
-import { type ClusterChunks, copyWithSameKeys, type CopyWork } from './copy-same-keys.ts';
+import {
+  type ClusterChunks,
+  copyWithSameKeys,
+  type CopyWork,
+  reportUncopiedCluster,
+} from './copy-same-keys.ts';
 import { openSourceAndDestinationKeys, withSourceAndDestination } from './open-stores.ts';
 import { formatCountWithNoun } from '../output/format.ts';
 import { openGivenKeyIfAny } from '../store/open-keys-from-options.ts';
@@ -53,6 +59,10 @@ export async function copyStores(
   const losses: string[] = [];
   const { options, report, signal } = invocation;
   const dryRun = options.dryRun === true;
+  const onSkipped = (sentence: string): void => {
+    if (!skipped.has(sentence)) report.warn(sentence);
+    skipped.add(sentence);
+  };
   const copyResult = await withSourceAndDestination(invocation, async (source, target) => {
     const storesShareKeys = haveSameKeys(source, target);
     const reencryptionKeyRings = storesShareKeys
@@ -64,7 +74,7 @@ export async function copyStores(
     const targetRing = reencryptionKeyRings?.to ?? ring;
     const targetIds: string[] = [];
     const chosenSnapshots: ClusterSnapshots[] = [];
-    for (const chosen of await selectSnapshots(source, ring, invocation)) {
+    for (const chosen of await selectSnapshots(source, ring, invocation, { clusterNamesById, onSkipped })) {
       const name = clusterNamesById.get(chosen.cluster);
       const targetId = reencryptionKeyRings?.to.getClusterId(name ?? chosen.cluster) ?? chosen.cluster;
       targetIds.push(targetId);
@@ -94,10 +104,7 @@ export async function copyStores(
       retrieveColdChunks: (neededChunks) =>
         thawIfNeeded(buildThawRequest(source, neededChunks, signal), invocation),
       minReadBackBytes,
-      onSkipped(sentence) {
-        if (!skipped.has(sentence)) report.warn(sentence);
-        skipped.add(sentence);
-      },
+      onSkipped,
       report,
       signal,
     };
@@ -183,22 +190,25 @@ async function selectSnapshots(
   store: Store,
   ring: KeyRing | undefined,
   { options, arguments: snapshotReferences, report, signal }: CopyInvocation,
+  work: Pick<CopyWork, 'clusterNamesById' | 'onSkipped'>,
 ): Promise<ClusterSnapshots[]> {
   const clusterFolders =
     options.cluster === undefined
       ? await listClusterIds(store)
       : [await resolveClusterFolder(store.storage, options.cluster, ring)];
   const isLatestWanted = options.latest !== undefined || snapshotReferences.includes('latest');
-  const snapshotsPerCluster: ClusterSnapshots[] = [];
-  for (const cluster of clusterFolders) {
+  const listSnapshots = async (cluster: string): Promise<ClusterSnapshots[]> => {
     const listing = await listClusterObjects({ store, id: cluster }, signal);
     const snapshots = isLatestWanted
       ? await sortLatestLast(store, ring, cluster, listing, report.warn)
       : listing.snapshots;
-    snapshotsPerCluster.push({ cluster, snapshots });
-  }
+    return [{ cluster, snapshots }];
+  };
+  const snapshotsPerCluster = await mapReadableClusters(clusterFolders, listSnapshots, (cluster, error) =>
+    reportUncopiedCluster(work, cluster, error),
+  );
   return chooseSnapshots(
-    snapshotsPerCluster,
+    snapshotsPerCluster.flat(),
     { ...options, references: snapshotReferences },
     `the store ${store.storage.url}`,
   );

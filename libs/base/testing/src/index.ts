@@ -16,6 +16,7 @@ export { EtcdCluster, type EtcdClusterOptions } from './etcd/etcd-cluster.ts';
 export { EtcdMember, withoutEtcdVariables } from './etcd/etcd-member.ts';
 export { RestoredEtcd } from './etcd/restored-etcd.ts';
 export {
+  ACCESS_DENIED,
   type HttpRequestInfo,
   type HttpFault,
   HttpFaults,

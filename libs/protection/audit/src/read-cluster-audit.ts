@@ -2,6 +2,7 @@ import {
   type Cluster,
   describeRole,
   getTaskResultType,
+  isRefusedObjectError,
   type JournalEntry,
   listClusterObjects,
   listJournal,
@@ -75,9 +76,14 @@ export async function readClusterAudit(
   const { snapshots } = evidence;
   const { history } = policy;
   const knownSinceMs = findEarliest([listing.createdAt, history[0]?.time, snapshots[0]?.time]);
-  const retiredAtMs = findEarliest([
-    await readRetirementTime(cluster, history.length > 0, snapshots.at(-1)?.time),
-  ]);
+  const retirement = await readRetirementTime(cluster, history.length > 0, snapshots.at(-1)?.time).then(
+    (time) => ({ time, rejected: [] }),
+    (error: unknown) => {
+      if (!isRefusedObjectError(error)) throw error;
+      return { time: undefined, rejected: [error] };
+    },
+  );
+  const retiredAtMs = findEarliest([retirement.time]);
   const firstMonitoredPolicy = history.find((entry) => (entry.policy?.managedBy ?? 'cli') !== 'cli');
   const findRecordingStart = (times: readonly (Date | undefined)[]): string | null => {
     const startMs = Math.max(findEarliest(times), +now - JOURNAL_RETENTION_MS, period.start);
@@ -122,7 +128,7 @@ export async function readClusterAudit(
       ),
       ...snapshots.filter(isInPeriod).flatMap(describeBackupRequests),
     ].sort((a, b) => Date.parse(a.time) - Date.parse(b.time)),
-    unreadable: [policy, actions, incidents, locks].reduce(
+    unreadable: [policy, actions, incidents, locks, retirement].reduce(
       (sum, { rejected }) => sum + rejected.length,
       evidence.unreadableCount,
     ),

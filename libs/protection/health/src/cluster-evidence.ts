@@ -59,6 +59,9 @@ export function toClusterEvidence(
       needsNewerKey: true,
       readError: NEWER_KEY_NEEDED,
     };
+  const { refusedObject } = stored;
+  if (refusedObject !== undefined)
+    return { name, store, policy: expected, backups: undefined, refusedObject, readError: refusedObject };
   // An RPO in the owner's policy overrules a suspension.
   const isSuspended = (isSuspendedByDefinition ?? policy.suspended) === true && policy.rpoMs === undefined;
   const hasDefaultRpo = policy.rpoMs === undefined && !isSuspended && stored.isReplica !== true;

@@ -4,6 +4,7 @@ import {
   clusterByName,
   ignoreObjectError,
   listSegmentObjects,
+  mapReadableClusters,
   MASS_DELETION_HISTORY_MS,
   readPolicy,
   SKEW_MS,
@@ -105,16 +106,24 @@ export async function readStoreStatus(
     if (tampering !== undefined)
       evidenceByCluster.set(selectedClusterName, { ...NOTHING_STORED, operations: { tampering } });
   }
-  for (const { name, cluster } of selectedClusters) {
-    const stored = await readStoredEvidence(
-      cluster,
-      clusterIdsWithChangeLog?.has(cluster.id) === true,
-      options,
-    );
-    evidenceByCluster.set(name, stored);
-    if (options.testsWritesAs !== undefined) await recordOpenDeletions(cluster, stored, now);
-  }
-  return assessStore(store, evidenceByCluster, selectedClusters[0]?.cluster, options);
+  const readings = await mapReadableClusters(
+    selectedClusters,
+    async ({ cluster }) => {
+      const stored = await readStoredEvidence(
+        cluster,
+        clusterIdsWithChangeLog?.has(cluster.id) === true,
+        options,
+      );
+      if (options.testsWritesAs !== undefined) await recordOpenDeletions(cluster, stored, now);
+      return stored;
+    },
+    (_, { message }) => ({ ...NOTHING_STORED, refusedObject: message }),
+  );
+  for (const [index, { name }] of selectedClusters.entries()) evidenceByCluster.set(name, readings[index]!);
+  const testedCluster = selectedClusters.find(
+    (_, index) => readings[index]!.refusedObject === undefined,
+  )?.cluster;
+  return assessStore(store, evidenceByCluster, testedCluster, options);
 }
 
 /** @param testedCluster receives the test write */

@@ -112,6 +112,8 @@ export interface StoredEvidence extends LockEvidence {
   readonly retiredAt?: string | undefined;
   /** Set for a retired cluster. See `readExpiryStart`. */
   readonly expiryStartsAt?: Date | undefined;
+  /** The storage's error for an object of the cluster. The rest of the evidence is then empty. */
+  readonly refusedObject?: string | undefined;
   /** The policy that the owner has signed. The configuration of the services cannot loosen it. */
   readonly ownerPolicy?: ProtectionPolicy | undefined;
   readonly taskResults?: TaskResults | undefined;

@@ -8810,7 +8810,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -8916,7 +8916,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -10114,7 +10114,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -10271,7 +10271,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `definitions.no-key`, `order.not-authentic`, `redis.unreachable`, `redis.full`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `definitions.no-key`, `order.not-authentic`, `redis.unreachable`, `redis.full`, `storage.unreachable`, `cluster.unreadable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -10394,7 +10394,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -10513,7 +10513,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `redis.full`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `redis.full`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -10608,7 +10608,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -10761,7 +10761,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -10859,7 +10859,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -11070,7 +11070,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -11525,7 +11525,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -11676,7 +11676,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`, `storage.full`, `storage.read-only`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`, `storage.full`, `storage.read-only`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -11825,7 +11825,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -11975,7 +11975,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -12124,7 +12124,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -12275,7 +12275,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `storage.denied`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -12464,7 +12464,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -14433,7 +14433,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -14529,7 +14529,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -14643,7 +14643,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -14897,7 +14897,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -15042,7 +15042,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -15174,7 +15174,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -15292,7 +15292,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -15409,7 +15409,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -15540,7 +15540,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -15668,7 +15668,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -15794,7 +15794,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -15913,7 +15913,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -16184,7 +16184,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -16312,7 +16312,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -16723,7 +16723,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `redis.full`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `redis.full`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -16966,7 +16966,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`, `redis.full`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -17089,7 +17089,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -17402,7 +17402,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `store.no-key`, `key.wrong-cluster`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `store.no-key`, `key.wrong-cluster`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */
@@ -17780,7 +17780,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `cluster.unreadable`, `storage.unreachable`, `storage.missing`, `store.not-a-store`, `store.hangs`. */
       503: {
         headers: {
           /** @description Seconds. */

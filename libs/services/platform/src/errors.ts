@@ -31,6 +31,8 @@ export type PlatformErrorCode =
   | 'store.no-key'
   /** A cluster that neither the configuration nor any store knows. */
   | 'cluster.unknown'
+  /** The storage refuses to return the cluster's definition. */
+  | 'cluster.unreadable'
   /** A cluster of this name already exists. */
   | 'cluster.exists'
   /** The cluster definition has changed since the caller read it. */

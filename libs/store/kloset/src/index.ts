@@ -165,6 +165,7 @@ export {
   readClusterName,
 } from './cluster/cluster-config.ts';
 export { hasAnyClusterObject } from './cluster/has-cluster-objects.ts';
+export { concernsOnlyCluster, isRefusedObjectError, mapReadableClusters } from './cluster/refused-objects.ts';
 export { readExpiryStart } from './cluster/expiry-start.ts';
 export {
   type Cluster,

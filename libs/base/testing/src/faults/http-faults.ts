@@ -36,6 +36,13 @@ export const SLOW_DOWN: HttpFault = {
   body: '<?xml version="1.0"?><Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>',
 };
 
+/** S3's response for an object that the credentials may not read, for example because of its KMS key. */
+export const ACCESS_DENIED: HttpFault = {
+  kind: 'answer',
+  status: 403,
+  body: '<?xml version="1.0"?><Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>',
+};
+
 export const INTERNAL_ERROR: HttpFault = {
   kind: 'answer',
   status: 500,

@@ -24,7 +24,7 @@ import { findFailureReason, showsDamage, withLastError } from './failure-reasons
 import { findVersionProblem } from './host-file-versions.ts';
 import { buildEncryptionKeysFinding } from './encryption-keys.ts';
 import { buildHostFilesFinding } from './host-files.ts';
-import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
+import { asSentence, type Finding, formatTruncatedList, REFUSED_OBJECT_REMEDY } from './problem.ts';
 import { findPolicyProblems } from './policy-violations.ts';
 import { findReadinessProblems } from './readiness-findings.ts';
 import { withTampering } from './tampering.ts';
@@ -48,6 +48,13 @@ function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Find
       since: cluster.droppedAt,
       cause: 'The cluster has disappeared from the configuration file, and has not been backed up since.',
       remedy: 'Add the cluster to the configuration again, or retire it.',
+    };
+  if (cluster.refusedObject !== undefined)
+    yield {
+      code: 'store.damaged',
+      subject: 'refused',
+      cause: `The storage refuses an object of this cluster: ${asSentence(cluster.refusedObject)}`,
+      remedy: REFUSED_OBJECT_REMEDY,
     };
   if (cluster.needsNewerKey === true)
     yield {

@@ -62,6 +62,8 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly droppedAt?: string | undefined;
   /** Why the stored evidence may be outdated. */
   readonly readError?: string | undefined;
+  /** The storage's error for an object of this cluster, while the rest of the store can be read. */
+  readonly refusedObject?: string | undefined;
   /** The reader's key is older than the newest backups. `readError` says so. */
   readonly needsNewerKey?: boolean | undefined;
   /** Undefined if the store has not been read. */
@@ -278,7 +280,9 @@ export interface StoreEvidence extends PartialEvidence {
   readonly harmfulRules?: readonly string[] | undefined;
   readonly locks?: readonly ExpiringLock[] | undefined;
   /** Registered clusters whose definitions cannot be read or verified. */
-  readonly leftOut?: readonly { readonly cluster: string; readonly message: string }[] | undefined;
+  readonly leftOut?:
+    | readonly { readonly cluster: string; readonly message: string; readonly isRefused?: true | undefined }[]
+    | undefined;
   /** The clusters that have backups here, but are not backed up here by the services: copies, for example. */
   readonly otherClusters?: readonly (MaintenanceEvidence & { readonly name: string })[] | undefined;
   /** The maintenance tasks that have failed or are overdue. */

@@ -3,7 +3,7 @@ import { formatTime } from '@etcd-kloset/errors';
 import { findMaintenanceProblems } from './cluster-findings.ts';
 import { type ExpiringLock, type OutdatedKey, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
 import { findFailureReason, showsDamage } from './failure-reasons.ts';
-import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
+import { asSentence, type Finding, formatTruncatedList, REFUSED_OBJECT_REMEDY } from './problem.ts';
 
 export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<Finding> {
   const {
@@ -41,15 +41,17 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
     };
   if (locks.length > 0) yield buildExpiringLocksFinding(name, locks, now);
   if (oldKeys.length > 0) yield buildOldKeysFinding(oldKeys, now);
-  for (const { cluster, message } of leftOut)
+  for (const { cluster, message, isRefused } of leftOut)
     yield {
       code: 'cluster.left-out',
       subject: cluster,
       clusters: [cluster],
       // The cluster's labels are in its unusable definition, so the problem may concern any notification channel.
       hasUnknownClusters: true,
-      cause: `The definition of the cluster is invalid or unsigned: ${asSentence(message)}`,
-      remedy: 'Register the cluster again, or sign its definition.',
+      cause: isRefused
+        ? asSentence(message)
+        : `The definition of the cluster is invalid or unsigned: ${asSentence(message)}`,
+      remedy: isRefused ? REFUSED_OBJECT_REMEDY : 'Register the cluster again, or sign its definition.',
     };
   for (const { task, message, advice } of failedTasks)
     yield {

@@ -121,3 +121,6 @@ export function formatTruncatedList(items: readonly string[], limit = 5): string
 export function asSentence(text: string): string {
   return /[.!?]$/.test(text) ? text : `${text}.`;
 }
+
+export const REFUSED_OBJECT_REMEDY =
+  "Correct that object's permissions, its owner or its KMS key. `etcd-kloset check` lists all objects that cannot be read.";

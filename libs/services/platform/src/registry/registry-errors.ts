@@ -95,3 +95,11 @@ export function noSigningKeyError(name: string): PlatformError {
     },
   );
 }
+
+/** It is no error of the storage, because those make the workers wait and count as an outage of the whole store. */
+export function refusedDefinitionError({ message, cluster }: RegistryProblem): PlatformError {
+  return new PlatformError('cluster.unreadable', message, {
+    advice: "Correct that object's permissions, its owner or its KMS key.",
+    context: { cluster },
+  });
+}

@@ -44,6 +44,8 @@ export interface RegistryProblem {
   readonly message: string;
   /** Set if the definition becomes readable once this service has the store's new key. */
   readonly needsNewerKey?: true;
+  /** Set if the storage refuses the definition. The cached one stays in use. */
+  readonly isRefused?: true;
 }
 
 /** The precondition of a change: a version, `new` for no existing cluster, or undefined for none. */

@@ -6,7 +6,7 @@ import { type Labels } from '../auth/authorize.ts';
 import { type Configuration } from '../config/configuration.ts';
 import { findLookAlikeNames } from '../config/cluster-definition.ts';
 import { type ClusterRequest } from '../config/definition-schema.ts';
-import { type StorePool } from '../stores/store-pool.ts';
+import { type OpenedStore, type StorePool } from '../stores/store-pool.ts';
 import * as refusals from './registry-errors.ts';
 import { writeDefinitionChange } from './write-definition-change.ts';
 import {
@@ -138,10 +138,11 @@ class Registry implements ClusterRegistry {
     for (const knownDefinition of this.#knownDefinitions.findByName(name)) {
       const { store } = knownDefinition;
       const openedStore = await this.#stores.open(store, 'read');
-      const { entry } = await readClusterEntry(
+      const { entry, problem } = await readClusterEntry(
         store,
         clusterByName(openedStore.store, openedStore.ring, name),
       );
+      if (problem?.isRefused) throw refusals.refusedDefinitionError(problem);
       if (entry?.sealed === undefined || this.#knownDefinitions.isReplicatedDefinition(entry)) continue;
       // Do not overwrite a concurrent change.
       if (this.#knownDefinitions.get(store, name)?.version === knownDefinition.version)
@@ -409,13 +410,33 @@ class Registry implements ClusterRegistry {
         this.#knownDefinitions,
         this.#warn,
       );
-      this.#readProblems.set(store, definitionReadProblems);
+      this.#readProblems.set(store, this.#nameRefusedClusters(openedStore, definitionReadProblems));
       this.#loadedStores.add(store);
       this.#failedAt.delete(store);
     } catch (error) {
       this.#failedAt.set(store, performance.now());
       this.#readProblems.set(store, [refusals.unreachableStoreProblem(store, error)]);
     }
+  }
+
+  /** Replaces folder ids by the known names. A cluster of the configuration file needs no stored definition. */
+  #nameRefusedClusters(
+    { config, ring }: OpenedStore,
+    problems: readonly RegistryProblem[],
+  ): readonly RegistryProblem[] {
+    if (!problems.some(({ isRefused }) => isRefused)) return problems;
+    const knownNames = ring.clusterOnly
+      ? [ring.clusterOnly.name]
+      : [
+          ...Object.keys(this.#config.clusters),
+          ...this.#knownDefinitions.listForStore(config.name).map(({ name }) => name),
+        ];
+    const namesByFolder = new Map(knownNames.map((name) => [ring.getClusterId(name), name]));
+    return problems.flatMap((problem) => {
+      if (!problem.isRefused) return problem;
+      const cluster = namesByFolder.get(problem.cluster!) ?? problem.cluster!;
+      return Object.hasOwn(this.#config.clusters, cluster) ? [] : { ...problem, cluster };
+    });
   }
 
   #excludeRecentlyFailedStores(stores: readonly string[]): string[] {

@@ -5,8 +5,10 @@ import {
   type Cluster,
   clusterById,
   clusterByName,
+  concernsOnlyCluster,
   KlosetStoreError,
   readClusterDefinition,
+  readClusterName,
   listAccessibleClusterIds,
   listDeletedClusters,
   type StoredDefinition,
@@ -51,7 +53,10 @@ export async function syncDefinitionsFromStore(
     ),
   );
   for (const name of namesToReread) {
-    const { entry } = await rereadClusterEntry(openedStore, name);
+    const reread = await rereadClusterEntry(openedStore, name);
+    const entry = reread.problem?.isRefused
+      ? (inMemoryEntriesBeforeSync.get(name) ?? redisEntriesByName?.get(name))
+      : reread.entry;
     if (entry === undefined) storeEntriesByName.delete(name);
     else storeEntriesByName.set(name, entry);
   }
@@ -176,6 +181,11 @@ export async function readClusterEntry(
       problem,
     };
   } catch (error) {
+    if (await concernsOnlyCluster(cluster.store, error)) {
+      // Without a readable snapshot, the folder stands for the name.
+      const name = cluster.name ?? (await readClusterName(cluster)) ?? cluster.id;
+      return { problem: { ...buildUnreadableProblem(name, (error as Error).message), isRefused: true } };
+    }
     if (!(error instanceof KlosetStoreError)) throw error;
     return { problem: buildUnreadableProblem(undefined, describeError(error)) };
   }

@@ -4,6 +4,7 @@ import { clusterPrefix } from '../format/object-names.ts';
 import { type KeyRing, needsOwnerError } from '../keys/key-ring.ts';
 import { noSuchClusterError } from '../cluster/require-cluster.ts';
 import { resolveClusterName } from '../cluster/cluster-config.ts';
+import { mapReadableClusters } from '../cluster/refused-objects.ts';
 import { findHarmfulRules } from '../store/harmful-lifecycle-rules.ts';
 import { checkCluster } from './check-cluster.ts';
 import { checkRootFiles, reviseProblemsWithRootCopies } from './check-root-files.ts';
@@ -75,7 +76,7 @@ export async function checkStore(
       { advice: 'Use the key that belongs to this store.' },
     );
   }
-  for (const id of storeListing.clusters) {
+  const checkFolder = async (id: string): Promise<void> => {
     const openedCluster =
       ring === undefined || (ring.clusterOnly !== undefined && ring.clusterOnly.id !== id)
         ? undefined
@@ -90,7 +91,10 @@ export async function checkStore(
             id,
           };
     await checkCluster(storage, id, openedCluster, options, report, storeListing);
-  }
+  };
+  await mapReadableClusters(storeListing.clusters, checkFolder, (id, { message }) => {
+    report.skipped.push(`the cluster with the folder ${id} was not checked completely: ${message}`);
+  });
   warnAboutUnknownNames(storeListing, report.warnings);
   const rootFileProblems = await reviseProblemsWithRootCopies(
     checkContext,

@@ -15,6 +15,7 @@ import { decodeHeader, requireClusterNameMatchesFolder } from '../objects/header
 import { decryptMetadataObject, encryptMetadataObject } from '../objects/metadata-object.ts';
 import { verifyAndStripChecksumTrailer } from '../crypto/digests.ts';
 import { listWithinMemoryLimit, putObject, readObject } from '../store/read-object.ts';
+import { isRefusedObjectError } from './refused-objects.ts';
 import { listIds } from '../store/list-ids.ts';
 
 /** Proves that a removal was written with a key for the whole store. */
@@ -174,25 +175,27 @@ async function isClusterConfigObjectCorrupt(cluster: Cluster, id: string): Promi
   }
 }
 
-/** Skips unreadable objects. `check` reports them. */
+/** Skips unreadable objects, which `check` reports. If no object has the name, it returns the folder's id. */
 export async function readClusterName(cluster: Cluster): Promise<string | undefined> {
   const listSnapshotIds = (): Promise<string[]> =>
     listIds(cluster.store, snapshotRecordName(cluster.id, ''), undefined);
-  const configIds = await listClusterConfigNumbers(cluster);
-  for (const id of configIds.reverse()) {
-    const config = await tryReadClusterConfigObject(cluster, id);
-    if (config !== undefined)
-      return config.removed === true && (await listSnapshotIds()).length === 0 ? undefined : config.name;
-  }
-  const snapshotIds = await listSnapshotIds();
-  for (const id of snapshotIds.reverse()) {
-    try {
-      return (await readSummary(cluster, id)).cluster;
-    } catch (error) {
-      if (!(error instanceof KlosetStoreError)) throw error;
+  try {
+    const configIds = await listClusterConfigNumbers(cluster);
+    for (const id of configIds.reverse()) {
+      const config = await ignoreObjectError(readClusterConfigObject(cluster, id));
+      if (config !== undefined)
+        return config.removed === true && (await listSnapshotIds()).length === 0 ? undefined : config.name;
     }
+    const snapshotIds = await listSnapshotIds();
+    for (const id of snapshotIds.reverse()) {
+      const summary = await ignoreObjectError(readSummary(cluster, id));
+      if (summary !== undefined) return summary.cluster;
+    }
+    return configIds.length + snapshotIds.length === 0 ? undefined : cluster.id;
+  } catch (error) {
+    if (!isRefusedObjectError(error)) throw error;
+    return cluster.id;
   }
-  return configIds.length + snapshotIds.length === 0 ? undefined : cluster.id;
 }
 
 /**
@@ -473,8 +476,9 @@ export async function putClusterConfigObject(
   return putObject(cluster.store, objectName, encryptedParts);
 }
 
-/** An object that needs a newer program or key does not count as damaged. */
+/** An object that the storage refuses, or that needs a newer program or key, does not count as damaged. */
 function isCorruptionError(error: unknown): boolean {
+  if (isRefusedObjectError(error)) return false;
   if (!(error instanceof KlosetStoreError)) throw error;
   return error.code !== 'key.epoch' && error.code !== 'store.newer-format';
 }

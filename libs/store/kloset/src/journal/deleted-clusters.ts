@@ -16,8 +16,8 @@ export async function listDeletedClusters(store: Store, ring: KeyRing): Promise<
   const clusters: NamedCluster[] = [];
   for (const id of journalIds.filter((each) => /^[0-9a-f]{32}$/.test(each) && !existingIds.has(each))) {
     const cluster = clusterById(store, ring, id);
-    const definition = await readClusterDefinition(cluster);
-    const name = definition?.name ?? (await readNameFromPolicy(cluster));
+    const definition = await ignoreObjectError(readClusterDefinition(cluster));
+    const name = definition?.name ?? (await ignoreObjectError(readNameFromPolicy(cluster)));
     if (name !== undefined && definition?.removed !== true) clusters.push({ cluster, name });
   }
   return clusters;

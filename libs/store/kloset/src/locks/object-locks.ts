@@ -9,6 +9,7 @@ import {
   type Storage,
 } from '@etcd-kloset/storage';
 import { readInheritedLock } from '../cluster/cluster-lock.ts';
+import { mapReadableClusters } from '../cluster/refused-objects.ts';
 import { KlosetStoreError } from '../errors.ts';
 import { clusterPrefix, KEYS_PREFIX } from '../format/object-names.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
@@ -63,7 +64,7 @@ export interface LockSurvey {
    * Objects that were deleted or overwritten after the first snapshot that needs them. `check` gives details.
    */
   readonly doubtful: CountedNames;
-  /** Records without any readable version, whose needed objects are therefore unknown. */
+  /** Records without any readable version, and refused cluster folders, whose needed objects are therefore unknown. */
   readonly unreadable: CountedNames;
   /** The earliest and the latest lock expiry. Undefined if no lock has an end date. */
   soonest: Date | undefined;
@@ -82,6 +83,7 @@ export async function surveyLocks(
 }
 
 interface LockVisitor {
+  readonly onRefused: (cluster: string, error: unknown) => void;
   /** @returns undefined to skip the cluster */
   readonly chooseDays: (plan: ClusterLockPlan | undefined) => Promise<number | undefined>;
   /** @param cluster undefined for a root file */
@@ -111,10 +113,10 @@ async function visitLocks(
       ? await listClustersIncludingDeleted(store, signal)
       : new Set([options.cluster]);
   let rootFileDays = -1;
-  for (const id of clusterIds.size === 0 ? [undefined] : clusterIds) {
+  const visitCluster = async (id: string | undefined): Promise<void> => {
     const plan = id === undefined ? undefined : await planClusterLocks(store, id, ring, decide, signal);
     const days = await visitor?.chooseDays(plan);
-    if (visitor !== undefined && days === undefined) continue;
+    if (visitor !== undefined && days === undefined) return;
     const inheritedLock = visitor && plan && (await readInheritedLock(plan, signal));
     const visitAll = (
       objects: Iterable<NeededName> | AsyncIterable<NeededName>,
@@ -136,10 +138,15 @@ async function visitLocks(
       await visitAll(rootFiles.filter(({ name }) => plan?.discardedNames.has(name) !== true));
       rootFileDays = days ?? 0;
     }
-    if (plan === undefined) continue;
+    if (plan === undefined) return;
     await visitAll(listNeededInCluster(plan, now, signal), id);
     await visitAll(await listNeededSegments(plan, days, now, signal), id);
-  }
+  };
+  if (clusterIds.size === 0) await visitCluster(undefined);
+  await mapReadableClusters([...clusterIds], visitCluster, (id, error) => {
+    addToCountedNames(survey.unreadable, clusterPrefix(id));
+    visitor?.onRefused(id, error);
+  });
 }
 
 function addToSurvey(
@@ -284,6 +291,7 @@ export async function lockNeededObjects(
   };
 
   await visitLocks({ storage }, decide, { ...options, now: () => now }, before, {
+    onRefused: (cluster, error) => recordFailure(clusterPrefix(cluster), error, cluster),
     async chooseDays(plan) {
       const { policy, findSource, refusedLockDays } =
         plan?.decision.effective ??

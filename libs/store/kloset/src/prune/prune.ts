@@ -1,10 +1,11 @@
-import { mapConcurrently } from '@etcd-kloset/timing';
 import { type KeyRing } from '../keys/key-ring.ts';
 import { hasChangeLog } from '../change-log/segment-objects.ts';
 import { selectClusters } from '../snapshots/snapshots.ts';
 import { isStoreTooFullForChunk } from './full-store.ts';
 import { pruneCluster } from './prune-cluster.ts';
-import { type PrunedCluster } from './prune-run.ts';
+import { notDeletedError } from './prune-errors.ts';
+import { type PrunedCluster, PruneRun } from './prune-run.ts';
+import { mapReadableClusters } from '../cluster/refused-objects.ts';
 import { type Store } from '../store/store.ts';
 import { deleteStoreProbes } from './delete-leftovers.ts';
 import { type DecidePrune } from './prune-decision.ts';
@@ -56,17 +57,27 @@ export async function pruneStore(
       : Array.from(options.clusterIds, (id) => clusterById(store, ring, id));
   if (!dryRun && ring.clusterOnly === undefined)
     await (round.probesDeleted ??= deleteStoreProbes(store, signal));
+  const clusterOptions = {
+    dryRun,
+    isStoreTooFullForChunk: () => (round.isStoreFull ??= isStoreTooFullForChunk(store, signal)),
+    decide,
+    signal,
+    now,
+  };
   return {
-    clusters: await mapConcurrently(clusters, CLUSTER_CONCURRENCY, async (cluster) =>
-      pruneCluster(cluster, {
-        dryRun,
-        isStoreTooFullForChunk: () => (round.isStoreFull ??= isStoreTooFullForChunk(store, signal)),
+    clusters: await mapReadableClusters(
+      clusters,
+      async (cluster) =>
         // If the change log cannot be listed, try anyway, so that the cluster reports the error.
-        hasChangeLog: (await hasChangeLog(cluster, signal)) ?? true,
-        decide,
-        signal,
-        now,
+        pruneCluster(cluster, {
+          ...clusterOptions,
+          hasChangeLog: (await hasChangeLog(cluster, signal)) ?? true,
+        }),
+      (cluster, { message, advice }) => ({
+        ...new PruneRun(cluster, { ...clusterOptions, hasChangeLog: false }).buildReport(),
+        stopped: notDeletedError(message.replace(/\.$/, ''), advice),
       }),
+      CLUSTER_CONCURRENCY,
     ),
   };
 }
