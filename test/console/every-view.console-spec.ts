@@ -124,6 +124,16 @@ await describeConsole('every page of the console', (fixture) => {
     expect(await page.locator('[data-mass-deletion]').count()).toBe(1);
   });
 
+  it('shows incremental snapshots in the demo', async () => {
+    const page = await fixture.open('viewerKey');
+    const record = page.waitForResponse(/\/v1\/snapshots\/\w+-\w+\?/);
+    await goTo(page, 'clusters/machine-learning');
+    await page.getByRole('row').filter({ hasText: 'Backed up' }).nth(2).getByRole('link').first().click();
+    expect(await (await page.request.get((await record).url())).json()).toMatchObject({
+      basis: { full: expect.any(String) as string },
+    });
+  });
+
   it('shows the retention rules of a store, and does not propose a replication target for a new cluster', async () => {
     const page = await fixture.open('adminKey');
     await goTo(page, 'stores/main');

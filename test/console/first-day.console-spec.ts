@@ -5,6 +5,7 @@ import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { bodyOf } from '@etcd-kloset/client';
+import { newApiKey } from '@etcd-kloset/platform';
 import { describeWith, EtcdCluster } from '@etcd-kloset/testing';
 import { type Page } from 'playwright-core';
 import { clientOf } from '../e2e/support/services/api-calls.ts';
@@ -26,7 +27,9 @@ await describeWith(requirePrograms(), 'the first day with the console', (program
     await writeFile(urlFile, `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/hook`, {
       mode: 0o600,
     });
+    const joinKey = { name: 'fleet', hash: newApiKey('fleet').hash, store: 'local', image: 'etcd-kloset' };
     return {
+      api: { publicUrl: 'http://127.0.0.1', joinKeys: [{ ...joinKey, allowedEndpoints: ['127.0.0.1'] }] },
       webhooks: [
         { name: 'on-call', format: 'slack', urlFile, allowPrivate: true, events: ['cluster.changed'] },
       ],

@@ -117,6 +117,9 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
   it('are preceded by a comparison that never runs backwards', async () => {
     const page = await install.open();
     await goTo(page, `snapshots/${snapshot}/diff?cluster=prod&beforeTime=${between}`);
+    await page.getByText('“To” is before “From”').waitFor();
+    expect(await page.getByRole('combobox', { name: 'To', exact: true }).inputValue()).toBe(snapshot);
+    await page.getByRole('button', { name: 'Compare with the newest stored write' }).click();
     await page.getByText('1 deleted, 0 changed, 1 created').waitFor();
     expect(await page.getByRole('combobox', { name: 'To', exact: true }).inputValue()).toBe('now');
   });

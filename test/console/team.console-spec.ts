@@ -93,6 +93,7 @@ await describeWith(requirePrograms(), 'the console of a team after a mass deleti
 
     const viewerPage = await install.open(VIEWER.token);
     await visit(viewerPage, 'clusters/prod', 'Mass deletion');
+    await viewerPage.getByText('Confirming needs the operator role.').waitFor();
     await visit(viewerPage, 'clusters/prod/changes', 'An operator can get the command');
     await visit(viewerPage, 'clusters/prod/deleted', 'Ask the platform team.');
   });
@@ -110,5 +111,16 @@ await describeWith(requirePrograms(), 'the console of a team after a mass deleti
     );
     expect(await page.locator('body').innerText()).toMatch(/^(?:(?!Redis)[^])*Mass deletion/);
     await redis.restart();
+  });
+
+  it('confirms the deletion only with a second click, and shows that in the history', async () => {
+    const page = await install.open(OPERATOR.token);
+    await goTo(page, 'clusters/prod');
+    await page.getByText('Redis is unavailable').first().waitFor({ state: 'detached' });
+    await page.getByRole('button', { name: 'It was intended…' }).click();
+    await page.getByText('This closes the problem').waitFor();
+    expect(await findAccessibilityProblems(page)).toEqual([]);
+    await page.getByRole('button', { name: 'Confirm: prod' }).click();
+    await page.getByRole('row', { name: /Confirmed as intended Mass deletion, by operator/ }).waitFor();
   });
 });

@@ -135,6 +135,9 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
     });
     await page.reload();
     await accept.click();
+    const confirm = page.getByRole('button', { name: /^Confirm:/ });
+    await confirm.click();
+    await confirm.waitFor({ state: 'detached' });
     await accept.waitFor({ state: 'detached' });
     await page.unrouteAll({ behavior: 'wait' });
   });

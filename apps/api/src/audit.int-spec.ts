@@ -28,7 +28,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the API', ([pr
     });
   });
   const listReceived = (webhook: string, code: string): IncidentEvent[] =>
-    received.flatMap(({ url, event }) => (url === `/${webhook}` && event.data.code === code ? event : []));
+    received.flatMap(({ url, event }) =>
+      url === `/${webhook}` && event.type.startsWith('problem.') && event.data.code === code ? event : [],
+    );
   let snapshot: string;
 
   const system = useBackedUpEtcd(program, async ({ etcd, store }) => {
@@ -94,6 +96,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the API', ([pr
       body: { incidents: [items.find(({ id }) => id === data.problem)!.incident!] },
     });
     await readIncidentEvent('viewer', 'problem.resolved', code);
+    expect(await readIncidentEvent('red-viewer', 'incident.confirmed', code)).toMatchObject({
+      data: { cluster: 'shop', requestedBy: 'admin' },
+    });
     const incidents = await until(
       async () => (await readAudit()).incidents.filter((each) => each.code === code),
       (found) => found.some(({ endedAt }) => endedAt !== null),
@@ -151,6 +156,8 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the API', ([pr
     expect(body.items[1]!.access).toContainEqual(
       expect.objectContaining({ actor: 'admin', action: 'cluster', detail: 'registered' }),
     );
+    const single = await call(system.api, 'readAuditReport', 200, { query: { cluster: 'new' } });
+    expect(single.body.items).toMatchObject([{ cluster: 'new' }]);
   });
 
   it('emits an event for a recovery on the command line', async () => {
@@ -184,6 +191,12 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the API', ([pr
     ).text();
     expect(csv).toContain(`,download,,operator,${snapshot},`);
     expect(new Set(csv.match(/^\w+(?=,)/gm))).toEqual(new Set(['cluster', 'shop']));
+    const filtered = await fetch(`${system.api.url}/v1/audit/csv?user=READ`, {
+      headers: authorize('viewer'),
+    });
+    expect(new Set((await filtered.text()).match(/(?<=^\w+,access,[^,]+,,\w+,,)\w+/gm))).toEqual(
+      new Set(['reader']),
+    );
     await call(system.api, 'readAuditReport', 404, { key: 'red-viewer', query: { cluster: 'blue' } });
     await call(system.api, 'exportAuditReport', 422, { query: { from: '2001-01-01' } });
   });

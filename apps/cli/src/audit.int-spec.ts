@@ -50,7 +50,7 @@ await describeWith(requireEtcd(), 'the audit trail', () => {
     const store = owner.slice(0, -2);
     await program.runAndParseJson(['import', at('first.db'), ...store, '--cluster', 'test']);
     expect((await program.run(['audit', ...store])).stdout).toMatch(
-      /^CLUSTER +RPO MET .*\nprod +[\d.]+% .*\ntest +unknown .*\n\nprod, from /,
+      /^CLUSTER +RPO MET .*\nprod +[\d.]+%[, ].*\ntest +unknown .*\n\nprod, from /,
     );
   });
 

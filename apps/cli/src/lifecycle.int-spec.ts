@@ -256,7 +256,8 @@ await describeWith(requireEtcd(), 'a store from init to restore', (tools) => {
     expect(total.objects).toBe(sizes.length);
     expect(total.bytes.kept).toBe(sizes.reduce((sum, size) => sum + size, 0));
     const tiny = clusters.find(({ cluster }) => cluster === 'tiny')!;
-    expect(tiny.bytes.streamed).toBe(statSync(files.tiny).size);
+    // The file has a SHA-256 after the database.
+    expect(tiny.bytes.streamed).toBe(statSync(files.tiny).size - 32);
   });
 
   it('stores attached files, and restores them with their modes', async () => {

@@ -11,7 +11,7 @@ import {
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
-import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
+import { ClusterAccessService, noSuchClusterError } from '../cluster-access/cluster-access.service.ts';
 import { type InputOf } from '../contract/route.ts';
 import { type readAuditReport } from '../contract/routes/audit.ts';
 import { SharedPool } from '../http/shared-pool.ts';
@@ -38,12 +38,10 @@ export class AuditReportService {
     const period = resolvePeriodOfQuery(query, now);
     // This throws for a store that is not configured.
     if (query.store !== undefined) this.boot.stores.config(query.store);
-    const clusters =
-      query.cluster === undefined
-        ? [...(await this.clusterAccess.listAll()), ...this.clusterAccess.listRetired()]
-            .filter(({ labels }) => maySeeCluster(caller, labels))
-            .sort(compareByKey(({ name }) => name))
-        : [await this.clusterAccess.requireClusterOrLastKnown(caller, query.cluster)];
+    const clusters = [...(await this.clusterAccess.listAll()), ...this.clusterAccess.listRetired()]
+      .filter(({ name, labels }) => name === (query.cluster ?? name) && maySeeCluster(caller, labels))
+      .sort(compareByKey(({ name }) => name));
+    if (query.cluster !== undefined && clusters.length === 0) throw noSuchClusterError(query.cluster);
     const page = paginate(
       clusters.filter(
         (each) =>

@@ -26,7 +26,7 @@ export class AuditController {
 
   @Operation(routes.exportAuditReport)
   async export(
-    @Input() { query }: InputOf<typeof routes.exportAuditReport>,
+    @Input() { query: { user = '', ...query } }: InputOf<typeof routes.exportAuditReport>,
     @Caller() caller: Principal,
     @Res() response: Response,
   ): Promise<void> {
@@ -39,17 +39,21 @@ export class AuditController {
     // The first page is read before the headers are set, so that its errors get a problem document.
     const firstPage = await readPage();
     response.status(200).attachment('etcd-kloset-audit.csv');
-    await streamBodyAndEnd(response, encodeCsv(firstPage, readPage));
+    await streamBodyAndEnd(response, encodeCsv(firstPage, readPage, user));
   }
 }
 
 async function* encodeCsv(
   firstPage: Page<ClusterAudit>,
   readPage: (cursor: string) => Promise<Page<ClusterAudit>>,
+  user: string,
 ): AsyncGenerator<Buffer> {
   yield Buffer.from(`${CSV_HEADER}\n`);
   for (let page = firstPage; ; page = await readPage(page.next)) {
-    for (const audit of page.items) yield Buffer.from(`${formatAuditAsCsv(audit).join('\n')}\n`);
+    for (const audit of page.items) {
+      const access = audit.access.filter(({ actor }) => actor.toLowerCase().includes(user.toLowerCase()));
+      yield Buffer.from(`${formatAuditAsCsv({ ...audit, access }).join('\n')}\n`);
+    }
     if (page.next === undefined) return;
   }
 }

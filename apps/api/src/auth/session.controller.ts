@@ -141,6 +141,7 @@ export class SessionController {
       endsAt: endsAt === undefined ? undefined : new Date(endsAt).toISOString(),
       owner: this.boot.stores.names.filter((store) => this.boot.stores.hasKeyFor(store, 'decrypt')),
       signsOrders: this.boot.definitionKeys.signing === undefined ? undefined : true,
+      hasJoinKey: this.boot.config.api.joinKeys.length > 0 || undefined,
     };
   }
 }

@@ -3,6 +3,7 @@ import { ClusterSchedule, emitEvent, keys, orRedisError, type RedisHandle } from
 import {
   BOOT,
   type Boot,
+  type ClusterDefinition,
   type ClusterRequest,
   type Configuration,
   type Expected,
@@ -35,7 +36,7 @@ import { applyMergePatch } from './merge-patch.ts';
 import { ClusterEvidenceService } from '../problems/cluster-evidence.service.ts';
 import { AccessLogService } from '../audit/access-log.service.ts';
 import { noteAccess, noteUsedBackup } from '../request-access.ts';
-import { describeDefinitionChange } from './describe-change.ts';
+import { describeDefinitionChange, findStateChange } from './describe-change.ts';
 import { hash } from 'node:crypto';
 import { findExpiryTime } from '@etcd-kloset/retention';
 
@@ -138,7 +139,12 @@ export class ClustersService {
     );
     noteUsedBackup({ cluster: name, store });
     noteAccess({ details: { cluster: describeDefinitionChange(existingCluster, cluster) } });
-    await this.#emitChange(isNew ? 'cluster.registered' : 'cluster.changed', cluster, principal.name);
+    await this.#emitChange(
+      isNew ? 'cluster.registered' : 'cluster.changed',
+      cluster,
+      principal.name,
+      existingCluster,
+    );
     return { view: await this.#describeWithWarnings(principal, cluster), isNew };
   }
 
@@ -228,7 +234,7 @@ export class ClustersService {
         cluster,
       ),
     );
-    await this.#emitChange('cluster.changed', updatedCluster, principal.name);
+    await this.#emitChange('cluster.changed', updatedCluster, principal.name, cluster);
     return describeSchedule(updatedCluster, new Date())!;
   }
 
@@ -250,7 +256,7 @@ export class ClustersService {
           : before[name] === undefined
             ? 'cluster.registered'
             : 'cluster.changed';
-      await this.#emitChange(type, cluster, actor);
+      await this.#emitChange(type, cluster, actor, before[name]);
     }
   }
 
@@ -271,11 +277,20 @@ export class ClustersService {
   /** The change is already stored, so a failure is logged and does not fail the request. */
   async #emitChange(
     type: 'cluster.registered' | 'cluster.changed' | 'cluster.removed',
-    { name, store, labels }: Pick<RegisteredCluster, 'name' | 'store' | 'labels'>,
+    cluster: ClusterDefinition,
     requestedBy: string,
+    before?: ClusterDefinition,
   ): Promise<void> {
+    const { name, store, labels } = cluster;
+    const change = findStateChange(before, cluster);
     try {
-      await emitEvent(this.redis, type, { cluster: name, clusterLabels: labels, store, requestedBy });
+      await emitEvent(this.redis, type, {
+        cluster: name,
+        clusterLabels: labels,
+        store,
+        requestedBy,
+        ...(change && { change }),
+      });
       // The prune job records the cluster's policy, which `status` reads. It would otherwise wait for up to a day.
       const { ring } = await this.boot.stores.open(store, 'read');
       await new ClusterSchedule(this.redis, store, 'prune').setDelay(ring.getClusterId(name), 0);

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:http2';
 import { type AddressInfo } from 'node:net';
 import { type EtcdConnection } from '@etcd-kloset/etcd';
-import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
+import { describeWith, EtcdCluster, requireEtcd, reserveFreePorts } from '@etcd-kloset/testing';
 import { probeAndDiagnose } from './probe-cluster.ts';
 
 /** Starts a gateway that forwards gRPC calls to a member, and denies one method. */
@@ -63,6 +63,13 @@ await describeWith(requireEtcd(), 'the connection test', () => {
 
   it('finds nothing in a cluster that can be verified and followed', async () => {
     expect(await diagnose({ endpoints: etcd.endpoints }, 10)).toBeUndefined();
+  });
+
+  it('names each endpoint that fails, although the others reach every member', async () => {
+    const closed = (await reserveFreePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+    const diagnosis = await diagnose({ endpoints: [...etcd.endpoints, ...closed] });
+    expect(diagnosis).toMatchObject({ severity: 'warning', field: 'endpoints' });
+    expect(diagnosis!.message.match(/(?<=The endpoint )\S+(?= failed)/g)).toEqual(closed);
   });
 
   it.each([

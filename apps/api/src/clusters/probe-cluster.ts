@@ -1,7 +1,7 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import { toServiceAdvice } from '@etcd-kloset/jobs/internal';
 import { probeForBackup, probeProofAndWatch } from '@etcd-kloset/backup';
-import { type EtcdConnection } from '@etcd-kloset/etcd';
+import { connectEtcd, type EtcdConnection, EtcdError, parseEndpoint } from '@etcd-kloset/etcd';
 import { type ClusterDefinition } from '@etcd-kloset/platform';
 import { type ProbeView } from '../contract/routes/clusters.ts';
 import { diagnoseError, type Diagnosis } from '../problems/diagnose-error.ts';
@@ -46,9 +46,49 @@ export async function probeAndDiagnose(
   const severity = accessError === undefined ? 'warning' : 'error';
   if (obstacle !== undefined) return { ...view, diagnosis: { ...diagnoseError(obstacle), severity } };
   const voterCount = view.members.filter(({ learner }) => !learner).length;
-  if (proof === 'none' || (proof === 'source' && voterCount > 1))
-    return { ...view, diagnosis: diagnoseProofSetting(proof) };
-  return { ...view, diagnosis: await findWarning(await loadOnce(), view, typeof followSeconds === 'number') };
+  const [diagnosis, endpointFailures] = await Promise.all([
+    proof === 'none' || (proof === 'source' && voterCount > 1)
+      ? diagnoseProofSetting(proof)
+      : findWarning(await loadOnce(), view, typeof followSeconds === 'number'),
+    testEachEndpoint(await loadOnce(), view.clusterId),
+  ]);
+  const [first, ...others] = [...(diagnosis === undefined ? [] : [diagnosis]), ...endpointFailures];
+  return {
+    ...view,
+    diagnosis: first && { ...first, message: [first, ...others].map(({ message }) => message).join(' ') },
+  };
+}
+
+/** The client is content with one working endpoint, so a mistyped one would go unnoticed until it is needed. */
+async function testEachEndpoint(connection: EtcdConnection, clusterId: string): Promise<Diagnosis[]> {
+  const { endpoints } = connection;
+  if (endpoints.length === 1) return [];
+  // An endpoint without a scheme uses TLS if another one does.
+  const usesTls = endpoints.some((each) => parseEndpoint(each).secure === true);
+  const failures = await Promise.all(
+    endpoints.map(async (endpoint): Promise<Diagnosis[]> => {
+      const url = usesTls && parseEndpoint(endpoint).secure === undefined ? `https://${endpoint}` : endpoint;
+      try {
+        const client = await connectEtcd({ ...connection, endpoints: [url] });
+        client.close();
+        if (client.clusterId === clusterId) return [];
+        throw new EtcdError('etcd.different-clusters', 'It belongs to another etcd cluster.');
+      } catch (error) {
+        if (!isKlosetError(error)) throw error;
+        const { code, message } = diagnoseError(error);
+        return [
+          {
+            severity: 'warning',
+            field: 'endpoints',
+            code,
+            message: `The endpoint ${endpoint} failed: ${message}`,
+            advice: 'Backups use the other endpoints. Correct or remove this one.',
+          },
+        ];
+      }
+    }),
+  );
+  return failures.flat();
 }
 
 function diagnoseProofSetting(proof: ClusterDefinition['proof']): Diagnosis {

@@ -1,5 +1,6 @@
-import { classifyIncidentId, isSameIncident, type Problem } from '@etcd-kloset/health';
-import { type Principal, type RegisteredCluster } from '@etcd-kloset/platform';
+import { classifyIncidentId, formatProblemTitle, isSameIncident, type Problem } from '@etcd-kloset/health';
+import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
+import { BOOT, type Boot, type Principal, type RegisteredCluster } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
@@ -7,6 +8,7 @@ import { type InputOf } from '../contract/route.ts';
 import type * as routes from '../contract/routes/open-problems.ts';
 import { type OrderView } from '../contract/routes/retention.ts';
 import { OrdersService, releasesRestorePoints } from '../orders/orders.service.ts';
+import { REDIS, RedisMonitor, withRedisTimeout } from '../redis/redis-monitor.ts';
 import { ReadingsService } from '../store-index/readings.service.ts';
 import { ProblemsService } from './problems.service.ts';
 
@@ -15,6 +17,9 @@ type ConfirmationRequest = InputOf<typeof routes.confirmIncidents>['body'];
 /** Confirms the incidents that a cluster's open problems name. */
 @Injectable()
 export class ConfirmationsService {
+  @Inject(BOOT) private readonly boot!: Boot;
+  @Inject(REDIS) private readonly redis!: RedisHandle;
+  @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(OrdersService) private readonly orders!: OrdersService;
   @Inject(ProblemsService) private readonly problems!: ProblemsService;
@@ -51,7 +56,12 @@ export class ConfirmationsService {
               'Nothing was changed. The owner of the store can run `etcd-kloset confirm` with that key.',
           },
         );
-      return { id, store: problem?.store ?? cluster.store, isHeld };
+      return {
+        id,
+        store: problem?.store ?? cluster.store,
+        isHeld,
+        problem: problem ?? open.find(({ incident }) => isSameIncident(id, incident!)),
+      };
     });
 
     let state: OrderView['state'] = 'done';
@@ -62,10 +72,35 @@ export class ConfirmationsService {
         await this.orders.confirm(caller, place, ids, { keepRestorePoints });
       else if ((await this.orders.release(caller, place, ids)).state === 'waiting') state = 'waiting';
     }
+    for (const { id, problem, isHeld } of named)
+      if (problem !== undefined && !isHeld) await this.#emitConfirmation(caller, cluster, id, problem);
     await this.readings.update(cluster);
     this.problems.requestMonitorRound();
     await this.#requireClosedDeletions(cluster, incidents);
     return { state };
+  }
+
+  /** The confirmation is already stored, so a failure is logged and does not fail the request. */
+  async #emitConfirmation(
+    { name: requestedBy }: Principal,
+    { name: cluster, store, labels }: RegisteredCluster,
+    incident: string,
+    problem: Problem,
+  ): Promise<void> {
+    const data = {
+      cluster,
+      clusterLabels: labels,
+      store,
+      incident,
+      code: problem.code,
+      title: formatProblemTitle(problem),
+      requestedBy,
+    };
+    await this.redisMonitor
+      .runIfAvailable(() => withRedisTimeout(emitEvent(this.redis, 'incident.confirmed', data)))
+      .catch((error: unknown) =>
+        this.boot.log.warn('The event of a confirmation could not be emitted.', { cluster, incident, error }),
+      );
   }
 
   async #readIncidents(

@@ -19,8 +19,7 @@ const ROTATED_KEY_VERDICT = {
 } as const;
 
 export function toSnapshotView(snapshot: KeptSnapshot, store: string): SnapshotView {
-  const { id, cluster, time, revision, proof, proofReason, rows, bytes, labels, warnings, encoding } =
-    snapshot;
+  const { id, cluster, time, revision, proof, proofReason, rows, labels, warnings, encoding } = snapshot;
   const alarms = [...new Set(snapshot.etcd.alarms.map(({ alarm }) => alarm))];
   return {
     id,
@@ -31,7 +30,7 @@ export function toSnapshotView(snapshot: KeptSnapshot, store: string): SnapshotV
     proof,
     proofReason,
     rows,
-    bytes,
+    bytes: describeSizes(snapshot),
     labels,
     warnings,
     encoding,
@@ -39,6 +38,10 @@ export function toSnapshotView(snapshot: KeptSnapshot, store: string): SnapshotV
     ...(snapshot.lastUnambiguousId !== undefined && { insteadOf: snapshot.lastUnambiguousId }),
     ...(snapshot.hasRetiredKey && ROTATED_KEY_VERDICT),
   };
+}
+
+export function describeSizes({ bytes, stream }: SnapshotSummary): SnapshotView['bytes'] {
+  return { ...bytes, database: stream.bytes };
 }
 
 /** Reads a snapshot that is older than those which a reading holds. @returns undefined if its record is unreadable */

@@ -24,7 +24,12 @@ import {
   unscannedStoreError,
   IndexRefreshService,
 } from '../store-index/index-refresh.service.ts';
-import { readSnapshotView, readSummaryFlaggingRotatedKey, toSnapshotView } from './snapshot-view.ts';
+import {
+  describeSizes,
+  readSnapshotView,
+  readSummaryFlaggingRotatedKey,
+  toSnapshotView,
+} from './snapshot-view.ts';
 import { type ClusterSnapshots, countBefore, includesSorted } from '../store-index/store-state.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 
@@ -78,6 +83,8 @@ export class SnapshotsService {
     return snapshotDetailSchema.parse(
       await this.copies.addCopyStates({
         ...summary,
+        bytes: describeSizes(summary),
+        job: summary.request?.job,
         insteadOf: summary.lastUnambiguousId,
         store: view.store,
       }),

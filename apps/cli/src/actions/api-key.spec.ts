@@ -37,12 +37,14 @@ async function outputs(...words: string[]): Promise<{ readonly text: string; rea
 }
 
 describe('api-key', () => {
-  it('prints the entry of a join key apart from those of the API keys', async () => {
+  it('prints a valid entry for a join key, apart from those of the API keys', async () => {
     const text = await output('--name', 'fleet', '--role', 'join');
     const hash = hashApiKey(/ek_fleet_\S+/.exec(text)![0]);
-    expect(parse(text.slice(text.indexOf('\napi:')))).toEqual({
-      api: { joinKeys: [{ name: 'fleet', hash, store: 'main', allowedEndpoints: [] }] },
+    const { api } = buildConfigurationFromObject({
+      ...(parse(text.slice(text.indexOf('\napi:'))) as ConfigurationInput),
+      stores: { main: { url: '/srv/backups', writerKeyFile: '/srv/writer.key' } },
     });
+    expect(api).toMatchObject({ keys: [], joinKeys: [{ name: 'fleet', hash, store: 'main' }] });
   });
 
   it('prints a key, and a configuration entry that accepts it', async () => {

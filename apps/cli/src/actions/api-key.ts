@@ -44,11 +44,13 @@ export const runApiKeyCommand: Action<typeof apiKeyOptions> = ({ options, report
 function formatJoinKeyEntry(name: string, hash: string): string[] {
   return [
     'api:',
+    '  publicUrl: https://backups.example.net # replace: the address at which the clusters reach the API',
     '  joinKeys:',
     `    - name: ${JSON.stringify(name)}`,
     `      hash: ${hash}`,
-    '      store: main',
-    '      allowedEndpoints: [] # the networks of the clusters, such as 10.20.0.0/16',
+    '      store: main # replace: the store for their backups',
+    '      allowedEndpoints: [10.20.0.0/16] # replace: the networks of the clusters',
+    '      image: registry.example.net/etcd-kloset # replace: your image. Remove this line from Helm values.',
   ];
 }
 

@@ -73,7 +73,12 @@ function formatFleetTable(audits: readonly ClusterAudit[]): string {
           ? [cluster, 'added later', '-', '-', '-']
           : [
               cluster,
-              rpo.metPercent === null ? 'unknown' : `${rpo.metPercent}%`,
+              [
+                rpo.metPercent === null ? '' : `${rpo.metPercent}%`,
+                formatShares({ suspended: rpo.suspendedSeconds, unknown: rpo.unknownSeconds }),
+              ]
+                .filter((text) => text !== '')
+                .join(', '),
               longestGap === null ? 'unknown' : formatSeconds(longestGap.seconds),
               testRestores.length === 0
                 ? 'none'
@@ -113,7 +118,7 @@ function formatAudit(audit: ClusterAudit): string {
     formatFields([
       [
         'RPO',
-        `${rpoText}: ${formatShares({ met: rpo.metSeconds, missed: rpo.missedSeconds, unknown: rpo.unknownSeconds })}`,
+        `${rpoText}: ${formatShares({ met: rpo.metSeconds, missed: rpo.missedSeconds, suspended: rpo.suspendedSeconds, unknown: rpo.unknownSeconds })}`,
       ],
       [
         'longest gap',

@@ -13,7 +13,12 @@ import { type Action } from '../commands/command.ts';
 import { type showOptions } from '../commands/show.ts';
 import { toLossDocument, toSnapshotDocument } from '../output/snapshot-json.ts';
 import { formatBytes, formatCount, formatCrcAsHex, formatCountWithNoun } from '../output/format.ts';
-import { listSnapshotMetadataFields, listHashFields, formatProof } from '../output/snapshot-text.ts';
+import {
+  listSnapshotMetadataFields,
+  listHashFields,
+  formatDatabaseSize,
+  formatProof,
+} from '../output/snapshot-text.ts';
 import { formatFields, formatTable } from '../output/table.ts';
 import { chooseKeyRole } from '../store/open-keys-from-options.ts';
 import { withStore } from '../store/with-store.ts';
@@ -90,10 +95,8 @@ function formatSnapshotDetails(summary: SnapshotSummary, loss: Loss | undefined,
       formatFields([
         ...listSnapshotMetadataFields(summary),
         ['rows', `${formatCount(rows.total)}, ${formatCount(rows.new)} of them new`],
-        [
-          'stream',
-          `${formatBytes(bytes.stream)}, ${stream.sha256 === '' ? 'incremental: only the changes since the parent' : `SHA-256 of the stream ${stream.sha256}`}`,
-        ],
+        ['size', formatDatabaseSize(summary)],
+        ['SHA-256', stream.sha256 || undefined],
         [
           'added',
           `${formatBytes(bytes.added)}, ${formatCountWithNoun(chunks.new, 'new chunk')} of ${formatCount(chunks.total)}`,

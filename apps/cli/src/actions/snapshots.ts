@@ -75,7 +75,7 @@ function formatSnapshotTable(snapshots: readonly ListedSnapshot[], width: number
   const hasSnapshotFlags = snapshots.some((each) => formatSnapshotFlags(each) !== '');
   return formatTableWithin(
     width,
-    ['NEW', 'ROWS', 'ADDED', 'STREAM'],
+    ['NEW', 'ROWS', 'ADDED', 'SIZE'],
     [
       { title: 'SNAPSHOT' },
       { title: 'CLUSTER' },
@@ -96,7 +96,7 @@ function formatSnapshotTable(snapshots: readonly ListedSnapshot[], width: number
       formatCount(summary.revision),
       formatCount(summary.rows.total),
       formatCount(summary.rows.new),
-      formatBytes(summary.bytes.stream),
+      formatBytes(summary.stream.bytes),
       formatBytes(summary.bytes.added),
       PROOF_LABELS[summary.proof],
       ...(hasSnapshotFlags ? [formatSnapshotFlags(snapshotFlags)] : []),

@@ -24,7 +24,7 @@ export const printStoreSizes: Action<typeof snapshotsOptions> = async (invocatio
         [
           { title: 'CLUSTER' },
           { title: 'SNAPSHOTS', right: true },
-          { title: 'STREAMED', right: true },
+          { title: 'DATABASES', right: true },
           { title: 'STORED', right: true },
           { title: 'RATIO', right: true },
           { title: 'OBJECTS', right: true },

@@ -21,7 +21,7 @@ export function toSnapshotDocument(summary: SnapshotSummary) {
     copiedFrom: summary.copiedFrom ?? null,
     encoding: summary.encoding,
     rows: summary.rows,
-    bytes: summary.bytes,
+    bytes: { ...summary.bytes, database: summary.stream.bytes },
     chunks: summary.chunks,
     statusHash: summary.statusHash,
     hashKV: summary.hashKV.map(({ member, memberId, source: isSource, ...memberHashFields }) => ({

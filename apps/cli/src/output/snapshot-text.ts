@@ -32,7 +32,7 @@ export function formatBackupOrImportResult(summary: SnapshotSummary, timeSourceT
         'rows',
         `${formatCount(rows.total)}: ${formatCount(rows.new)} new, ${formatCount(rows.total - rows.new)} unchanged`,
       ],
-      ['stream', formatBytes(bytes.stream)],
+      ['size', formatDatabaseSize(summary)],
       [
         'added',
         `${formatBytes(bytes.added)}, ${formatCountWithNoun(chunks.new, 'new chunk')} of ${formatCount(chunks.total)}`,
@@ -42,6 +42,12 @@ export function formatBackupOrImportResult(summary: SnapshotSummary, timeSourceT
       ['proof', formatProof(summary)],
     ]),
   ].join('\n');
+}
+
+/** An incremental snapshot holds the whole database, although only the changes were read. */
+export function formatDatabaseSize({ stream, bytes }: SnapshotSummary): string {
+  const size = formatBytes(stream.bytes);
+  return stream.sha256 === '' ? `${size} (incremental: ${formatBytes(bytes.stream)} read)` : size;
 }
 
 export function listSnapshotMetadataFields({

@@ -22,7 +22,11 @@ export const queries = new QueryClient({
     },
   }),
   defaultOptions: {
+    // By default, a request would wait without a message while the browser is offline.
+    mutations: { networkMode: 'always' },
     queries: {
+      networkMode: 'always',
+      refetchOnReconnect: true,
       staleTime: 5000,
       // The API has already retried a store that is unavailable.
       retry: (failures, error) =>

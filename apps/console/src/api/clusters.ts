@@ -14,6 +14,17 @@ export const clustersQuery = queryOptions({
   refetchInterval: 15_000,
 });
 
+export const retiredClustersQuery = queryOptions({
+  queryKey: ['retired clusters'],
+  queryFn: () =>
+    Array.fromAsync(
+      itemsOf((cursor) =>
+        api.GET('/v1/clusters', { params: { query: { retired: 'true', limit: 1000, cursor } } }),
+      ),
+    ),
+  refetchInterval: 60_000,
+});
+
 /** Where a cluster is defined. Only a cluster whose source is `api` can be edited in the console. */
 export function getDefinitionSource({ origin, labels }: Cluster): 'configuration' | 'kubernetes' | 'api' {
   if (origin === 'configuration') return origin;

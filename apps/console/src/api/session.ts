@@ -74,6 +74,11 @@ export function useCanOrder(role: Role): boolean {
   return useHasRole(role) && data !== undefined && 'key' in data && data.signsOrders === true;
 }
 
+export function useHasJoinKey(): boolean {
+  const { data } = useSession();
+  return data !== undefined && 'key' in data && data.hasJoinKey === true;
+}
+
 /** Whether the user is limited to some clusters. The API then refuses requests that concern a whole store. */
 export function useIsLimitedToClusters(): boolean {
   const { data } = useSession();

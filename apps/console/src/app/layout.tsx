@@ -3,7 +3,7 @@ import { notifications } from '@mantine/notifications';
 import { type ReactNode } from 'react';
 import { Link, useLocation } from 'wouter';
 import { type Session, signOut, useHasRole, useIsLimitedToClusters } from '../api/session.ts';
-import { describeError } from '../ui/error-alert.tsx';
+import { describeError } from '../ui/api-messages.ts';
 import { NavTabs } from '../ui/nav-tabs.tsx';
 import { usesUtc, setTimeZoneAndReload } from '../ui/time.ts';
 import { ErrorBoundary } from './error-boundary.tsx';

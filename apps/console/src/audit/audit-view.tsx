@@ -1,10 +1,11 @@
-import { bodyOf } from '@etcd-kloset/client';
+import { ApiProblem, bodyOf } from '@etcd-kloset/client';
 import { Button, Group, Stack, Text, TextInput, Title } from '@mantine/core';
 import { useDebouncedValue } from '@mantine/hooks';
 import { useInfiniteQuery } from '@tanstack/react-query';
 import { useEffect } from 'react';
 import { api } from '../api/client.ts';
 import { ClusterSelect } from '../ui/cluster-select.tsx';
+import { DateInput } from '../ui/date-input.tsx';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { useUrlFilters } from '../ui/filters.tsx';
 import { formatCountWithNoun } from '../ui/format.ts';
@@ -42,17 +43,19 @@ export default function AuditView() {
   }, [shouldFetch, fetchNextPage, pages.length]);
   const audits = pages.flatMap(({ items }) => items);
   const [first] = audits;
-  const bindInput = (name: string, fallback = '') => ({
-    value: filters.get(name) || fallback,
-    onChange: (event: { currentTarget: { value: string } }) =>
-      filters.set({ [name]: event.currentTarget.value }),
-  });
+  const user = filters.get('user');
+  const isBadPeriod = error instanceof ApiProblem && error.code === 'audit.bad-period';
   return (
     <Stack gap="md" className="audit">
       <Group justify="space-between">
         <Title order={1}>Audit report</Title>
         <Group gap="xs" className="screen-only">
-          <Button component="a" variant="default" href={withQuery('v1/audit/csv', query)} download>
+          <Button
+            component="a"
+            variant="default"
+            href={withQuery('v1/audit/csv', { ...query, user: user || undefined })}
+            download
+          >
             Download CSV
           </Button>
           <Button disabled={isFetching || first === undefined} onClick={() => print()}>
@@ -60,17 +63,30 @@ export default function AuditView() {
           </Button>
         </Group>
       </Group>
-      <Group gap="sm" align="end" className="screen-only">
-        <TextInput type="date" label="First day" {...bindInput('from', first?.from.slice(0, 10))} />
-        <TextInput
-          type="date"
+      <Group gap="sm" align="start" className="screen-only">
+        <DateInput
+          label="First day"
+          value={filters.get('from') || first?.from.slice(0, 10)}
+          error={isBadPeriod ? error.message : undefined}
+          onChange={(day) => filters.set({ from: day })}
+        />
+        <DateInput
           label="Last day"
-          {...bindInput('to', first && new Date(Date.parse(first.to) - 1).toISOString().slice(0, 10))}
+          value={
+            filters.get('to') || (first && new Date(Date.parse(first.to) - 1).toISOString().slice(0, 10))
+          }
+          onChange={(day) => filters.set({ to: day })}
         />
         <ClusterSelect value={filters.get('cluster')} onChange={(cluster) => filters.set({ cluster })} />
-        <TextInput label="Access by" placeholder="Any user" {...bindInput('user')} />
+        <TextInput
+          label="Access by"
+          placeholder="Any user"
+          maxLength={200}
+          value={user}
+          onChange={(event) => filters.set({ user: event.currentTarget.value })}
+        />
       </Group>
-      {error !== null && <ErrorAlert error={error} onRetry={refetch} />}
+      {error !== null && !isBadPeriod && <ErrorAlert error={error} onRetry={refetch} />}
       {first !== undefined && (
         <div>
           <Text size="sm">
@@ -93,7 +109,7 @@ export default function AuditView() {
         </div>
       )}
       {audits.map((audit) => (
-        <ClusterReport key={audit.cluster} audit={audit} user={filters.get('user')} />
+        <ClusterReport key={audit.cluster} audit={audit} user={user} />
       ))}
       {isFetching && <Loading />}
       {data !== undefined && first === undefined && (

@@ -3,7 +3,12 @@ import { formatCountWithNoun, formatDuration } from '../ui/format.ts';
 
 export type ClusterAudit = components['schemas']['ClusterAudit'];
 
-const LABELS = { met: 'RPO met all day', missed: 'RPO missed', unknown: 'Partly or wholly unknown' } as const;
+const LABELS = {
+  met: 'RPO met all day',
+  missed: 'RPO missed',
+  suspended: 'Partly or wholly suspended',
+  unknown: 'Partly or wholly unknown',
+} as const;
 const MONTH = new Intl.DateTimeFormat('en', { month: 'long', year: 'numeric', timeZone: 'UTC' });
 const WEEKDAYS = ['Mo', 'Tu', 'We', 'Th', 'Fr', 'Sa', 'Su'];
 

@@ -109,18 +109,13 @@ function Figures({ audit }: Pick<ClusterReportProps, 'audit'>) {
   // The share is rounded down, so that only a complete period shows as 100%.
   const formatShare = (seconds: number): string =>
     `${Math.floor((Math.round(1000 * seconds) / periodMs) * 10_000) / 100}% of the time`;
-  const renderDuration = (label: string, seconds: number): ReactNode =>
-    seconds > 0 && (
-      <div className="dim">
-        {label} for {formatLongDuration(seconds)}
-      </div>
-    );
   return (
     <dl className="facts tiles">
       <Fact name={`RPO (${formatRpoTargets(audit)})`}>
-        <strong>{rpo.metPercent === null ? 'Unknown' : `Met for ${rpo.metPercent}% of the time`}</strong>
-        {renderDuration('missed', rpo.missedSeconds)}
-        {rpo.metPercent !== null && renderDuration('unknown', rpo.unknownSeconds)}
+        <strong>
+          {rpo.metPercent === null ? 'Not assessed' : `Met for ${rpo.metPercent}% of the assessed time`}
+        </strong>
+        <TimeWithoutRpoMet rpo={rpo} />
       </Fact>
       <Fact name="Longest gap between backups">
         <strong>{formatLongestGap(audit)}</strong>
@@ -140,6 +135,18 @@ function Figures({ audit }: Pick<ClusterReportProps, 'audit'>) {
         )}
       </Fact>
     </dl>
+  );
+}
+
+/** Suspended and unknown time is not part of the percentage, so it is always shown beside it. */
+export function TimeWithoutRpoMet({ rpo }: Pick<ClusterAudit, 'rpo'>) {
+  return (['missed', 'suspended', 'unknown'] as const).map(
+    (result) =>
+      rpo[`${result}Seconds`] > 0 && (
+        <div key={result} className="dim small">
+          {result} for {formatLongDuration(rpo[`${result}Seconds`])}
+        </div>
+      ),
   );
 }
 

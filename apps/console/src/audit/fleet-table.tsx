@@ -2,7 +2,7 @@ import { ClusterLink } from '../ui/cluster-link.tsx';
 import { Status } from '../ui/status.tsx';
 import { formatTime } from '../ui/time.ts';
 import { type ClusterAudit } from './calendar.tsx';
-import { formatLongDuration, formatLongestGap, formatRpoTargets } from './cluster-report.tsx';
+import { formatLongestGap, formatRpoTargets, TimeWithoutRpoMet } from './cluster-report.tsx';
 
 /** One row for each cluster, with the figures that an auditor asks for first. */
 export function FleetTable({ audits }: { readonly audits: readonly ClusterAudit[] }) {
@@ -48,15 +48,13 @@ function FleetRow({ audit }: { readonly audit: ClusterAudit }) {
       <td className="mantine-visible-from-sm">{formatRpoTargets(audit)}</td>
       <td>
         {rpo.metPercent === null ? (
-          'unknown'
+          'not assessed'
         ) : (
           <Status tone={rpo.missedSeconds > 0 ? 'error' : rpo.unknownSeconds > 0 ? 'none' : 'good'}>
             {rpo.metPercent}%
           </Status>
         )}
-        {rpo.missedSeconds > 0 && (
-          <div className="dim small">missed for {formatLongDuration(rpo.missedSeconds)}</div>
-        )}
+        <TimeWithoutRpoMet rpo={rpo} />
       </td>
       <td className="mantine-visible-from-sm">{formatLongestGap(audit)}</td>
       <td>

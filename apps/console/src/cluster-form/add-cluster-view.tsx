@@ -1,7 +1,7 @@
 import { Group, Radio, Stack, Title } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { useHasRole } from '../api/session.ts';
+import { useHasJoinKey, useHasRole } from '../api/session.ts';
 import { storesQuery } from '../api/stores.ts';
 import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { navigate } from '../ui/hash-location.ts';
@@ -15,7 +15,8 @@ export default function AddClusterView() {
   usePageTitle('Add cluster');
   const stores = useQuery(storesQuery);
   const isAdmin = useHasRole('admin');
-  const [method, setMethod] = useState('join');
+  const [method, setMethod] = useState(useHasJoinKey() ? 'join' : 'form');
+  const [name, setName] = useState('');
   return (
     <Stack gap="md">
       <Title order={1}>Add cluster</Title>
@@ -34,11 +35,12 @@ export default function AddClusterView() {
                   <Radio value="hosts" label="The cluster's own hosts" />
                 </Group>
               </Radio.Group>
-              {method === 'join' && <JoinCommand />}
-              {method === 'hosts' && <SetupCommand stores={allStores} />}
-              {method === 'form' && (
-                <ClusterForm stores={allStores} onSaved={(name) => navigate(buildClusterPath(name))} />
-              )}
+              {method === 'join' && <JoinCommand name={name} onNameChange={setName} />}
+              {method === 'hosts' && <SetupCommand stores={allStores} name={name} onNameChange={setName} />}
+              {/* The form stays mounted, so that it keeps its input. */}
+              <div hidden={method !== 'form'}>
+                <ClusterForm stores={allStores} onSaved={(added) => navigate(buildClusterPath(added))} />
+              </div>
             </>
           )
         }

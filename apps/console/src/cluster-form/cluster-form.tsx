@@ -19,6 +19,7 @@ import { flushSync } from 'react-dom';
 import { api, queries } from '../api/client.ts';
 import { type Cluster } from '../api/clusters.ts';
 import { type Store } from '../api/stores.ts';
+import { clusterQuery } from '../cluster/cluster-queries.ts';
 import { ConnectionTestResult } from '../cluster/members-table.tsx';
 import { formatRetentionRules } from '../snapshot/retention-text.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
@@ -30,12 +31,14 @@ import {
   type FormValues,
   type FormErrors,
   buildInitialValues,
+  mergeEdits,
   parseLabels,
   validateForm,
   toDefinition,
   findRetentionPolicyIndex,
   replaceRetentionPolicyLabels,
 } from './form-values.ts';
+import { NameWarning } from './name-warning.tsx';
 import { useSchedulePreview } from './next-runs.ts';
 import { PemField } from './pem-field.tsx';
 
@@ -66,8 +69,8 @@ const CONNECTION_FIELDS = [
 ];
 
 export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
-  // Saving is conditional on the version that the user started from, so later polls must not replace it.
-  const [cluster] = useState(props.cluster);
+  // The user's edits are the differences from this version, so later polls must not replace it.
+  const [cluster, setCluster] = useState(props.cluster);
   const [values, setValues] = useState(() =>
     buildInitialValues(cluster?.store ?? chooseDefaultStore(stores), cluster),
   );
@@ -120,8 +123,20 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
     gcTime: 0,
   });
   const saveMutation = useMutation({
-    mutationFn: () => saveCluster(toDefinition(values, cluster), cluster),
-    onSuccess: async ({ name, warnings = [] }) => {
+    mutationFn: async () => {
+      if (cluster === undefined) return saveCluster(toDefinition(values, undefined), undefined);
+      const current = await queries.query({ ...clusterQuery(cluster.name), staleTime: 0, retry: false });
+      const { merged, conflicts } = mergeEdits(values, cluster, current);
+      setCluster(current);
+      setValues(merged);
+      showErrors(conflicts);
+      return Object.keys(conflicts).length > 0
+        ? undefined
+        : saveCluster(toDefinition(merged, current), current);
+    },
+    onSuccess: async (saved) => {
+      if (saved === undefined) return;
+      const { name, warnings = [] } = saved;
       for (const message of warnings) notifications.show({ message, color: 'yellow', autoClose: false });
       await queries.invalidateQueries({ queryKey: ['clusters'] });
       onSaved(name);
@@ -148,7 +163,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   const retentionPolicies = store?.retentionFor ?? [];
   const submitForm = (event: { preventDefault: () => void }): void => {
     event.preventDefault();
-    const newErrors = validateForm(values);
+    const newErrors = validateForm(values, cluster?.labels);
     showErrors(newErrors);
     if (Object.keys(newErrors).length === 0) saveMutation.mutate();
   };
@@ -169,6 +184,7 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
             {...bindField('name')}
           />
         )}
+        {cluster === undefined && <NameWarning name={values.name} />}
         <Textarea
           label="Endpoints"
           description="The client URLs of the etcd members, one per line."

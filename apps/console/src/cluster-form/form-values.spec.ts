@@ -4,9 +4,11 @@ import {
   replaceRetentionPolicyLabels,
   findRetentionPolicyIndex,
   buildInitialValues,
+  mergeEdits,
   parseLabels,
   toDefinition,
   validateForm,
+  validateLabels,
 } from './form-values.ts';
 
 describe('the cluster form', () => {
@@ -68,6 +70,25 @@ describe('the cluster form', () => {
       'interval',
       'labels',
     ]);
+  });
+
+  it.each(['team=qa, env=test', 'team=qa,env=test', 'team=qa env=test', 'team=qa\nteam=shop', '=qa'])(
+    'refuses the labels %j',
+    (text) => {
+      expect(validateLabels(text).labels).toBeDefined();
+    },
+  );
+
+  it('accepts a comma in a value, and a stored value that looks like two labels', () => {
+    expect(validateLabels('owner=Ann, Bob\n\ndn=cn=a, ou=b', { dn: 'cn=a, ou=b' })).toEqual({});
+  });
+
+  it('keeps the changes of another user, and reports a field that both have changed', () => {
+    const current = { ...cluster, objectiveSeconds: 3600, followSeconds: 60 };
+    expect(mergeEdits({ ...values, rpo: '4h', user: 'root' }, cluster, current)).toEqual({
+      merged: { ...values, rpo: '4h', user: 'root', interval: '1m' },
+      conflicts: { rpo: expect.stringContaining('changed to “1h”') as string },
+    });
   });
 
   it.each([

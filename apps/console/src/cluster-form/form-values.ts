@@ -1,7 +1,6 @@
 import { type components } from '@etcd-kloset/client';
 import { type Cluster } from '../api/clusters.ts';
 import { type Store } from '../api/stores.ts';
-import { formatLabels } from '../ui/cluster-labels.ts';
 import { parseDuration, formatExactDuration } from '../ui/time.ts';
 
 type Definition = components['schemas']['NewCluster'];
@@ -57,7 +56,7 @@ export function buildInitialValues(store: string, cluster: Cluster | undefined):
     rpo: formatOptionalDuration(cluster?.objectiveSeconds),
     interval: formatOptionalDuration(cluster?.followSeconds),
     fullEvery: cluster === undefined ? DAILY : formatOptionalDuration(cluster.fullEverySeconds),
-    labels: formatLabels(cluster?.labels ?? {}, '\n'),
+    labels: formatLabelLines(cluster?.labels ?? {}),
   };
 }
 
@@ -74,11 +73,21 @@ export function chooseDefaultStore(stores: readonly Store[]): string {
   return (stores.find(({ name }) => !replicationTargetNames.has(name)) ?? stores[0]!).name;
 }
 
+export function formatLabelLines(labels: Cluster['labels']): string {
+  return Object.entries(labels)
+    .map((pair) => pair.join('='))
+    .join('\n');
+}
+
+/** Returns the name and the value of a `name=value` line, and nothing for any other line. */
+function parseLabelLine(line: string): [name?: string, value?: string] {
+  const [, name, value] = /^\s*([^=\s][^=]*?)\s*=(.*)$/.exec(line) ?? [];
+  return [name, value?.trim()];
+}
+
 export function parseLabels(text: string): Record<string, string> {
-  const labelLineMatches = text.split('\n').map((line) => /^\s*([^=]+?)\s*=(.*)$/.exec(line));
-  return Object.fromEntries(
-    labelLineMatches.flatMap((pair) => (pair === null ? [] : [[pair[1]!, pair[2]!.trim()]])),
-  );
+  const pairs = text.split('\n').map(parseLabelLine);
+  return Object.fromEntries(pairs.flatMap(([name, value]) => (name === undefined ? [] : [[name, value!]])));
 }
 
 /** Accepts endpoints as they are copied from an option, a variable, or a list in YAML or JSON. */
@@ -96,7 +105,10 @@ const RPO_SECONDS = { min: 60, max: 366 * 86_400 };
  * Validates the fields that the console parses itself, and the RPO range, which the API would report in seconds. The
  * API validates the rest.
  */
-export function validateForm({ name, endpoints, rpo, interval, labels }: FormValues): FormErrors {
+export function validateForm(
+  { name, endpoints, rpo, interval, labels }: FormValues,
+  storedLabels?: Cluster['labels'],
+): FormErrors {
   const isInvalidDuration = (text: string): boolean =>
     text.trim() !== '' && parseDuration(text) === undefined;
   const rpoSeconds = parseDuration(rpo) ?? RPO_SECONDS.min;
@@ -108,13 +120,46 @@ export function validateForm({ name, endpoints, rpo, interval, labels }: FormVal
     }),
     ...(isInvalidDuration(rpo) && { rpo: 'Enter a duration such as 90m, 4h or 1d.' }),
     ...(isInvalidDuration(interval) && { interval: 'Enter a duration such as 10s or 1m.' }),
-    ...validateLabels(labels),
+    ...validateLabels(labels, storedLabels),
   };
 }
 
-export function validateLabels(text: string): Pick<FormErrors, 'labels'> {
-  const hasInvalidLine = text.split('\n').some((line) => line.trim() !== '' && !/^\s*[^=\s].*=/.test(line));
-  return hasInvalidLine ? { labels: 'Enter one name=value pair per line.' } : {};
+/** @param storedLabels are accepted as they are, even if a value looks like a further label */
+export function validateLabels(
+  text: string,
+  storedLabels: Cluster['labels'] = {},
+): Pick<FormErrors, 'labels'> {
+  const names = new Set<string>();
+  for (const line of text.split('\n').filter((each) => each.trim() !== '')) {
+    const [name, value = ''] = parseLabelLine(line);
+    if (name === undefined || (/[\s,;][\w./-]+\s*=/.test(value) && storedLabels[name] !== value))
+      return { labels: 'Enter one name=value pair per line.' };
+    if (names.has(name)) return { labels: `The label “${name}” is given twice.` };
+    names.add(name);
+  }
+  return {};
+}
+
+/**
+ * Applies the user's edits to the cluster as it is now. A field that was changed on both sides keeps the user's value, and
+ * is returned as a conflict.
+ */
+export function mergeEdits(
+  values: FormValues,
+  editedCluster: Cluster,
+  currentCluster: Cluster,
+): { readonly merged: FormValues; readonly conflicts: FormErrors } {
+  const before = buildInitialValues(values.store, editedCluster);
+  const current = buildInitialValues(values.store, currentCluster);
+  const merged = { ...values };
+  const conflicts: FormErrors = {};
+  for (const field of Object.keys(values) as (keyof FormValues)[]) {
+    if (field === 'removed' || [before[field], values[field]].includes(current[field])) continue;
+    if (values[field] === before[field]) merged[field] = current[field];
+    else
+      conflicts[field] = `This was changed to “${current[field]}” meanwhile. Save again to use your value.`;
+  }
+  return { merged, conflicts };
 }
 
 /**
@@ -171,8 +216,11 @@ export function replaceRetentionPolicyLabels(
   policyIndex: number,
   text: string,
 ): string {
-  const labels = parseLabels(text);
-  const currentPolicyLabels = policies[findRetentionPolicyIndex(policies, labels)]?.labels ?? {};
-  const otherLabels = Object.entries(labels).filter(([name]) => !(name in currentPolicyLabels));
-  return formatLabels({ ...Object.fromEntries(otherLabels), ...policies[policyIndex]?.labels }, '\n');
+  const currentLabels = policies[findRetentionPolicyIndex(policies, parseLabels(text))]?.labels;
+  const chosenLabels = policies[policyIndex]?.labels ?? {};
+  // The other lines stay as they were typed, even if they are invalid.
+  const otherLines = text
+    .split('\n')
+    .filter((line) => !Object.hasOwn({ ...currentLabels, ...chosenLabels }, parseLabelLine(line)[0] ?? ''));
+  return [...otherLines, formatLabelLines(chosenLabels)].filter((line) => line !== '').join('\n');
 }

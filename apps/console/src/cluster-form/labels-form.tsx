@@ -3,13 +3,13 @@ import { Button, Group, Stack, Textarea } from '@mantine/core';
 import { useState } from 'react';
 import { api } from '../api/client.ts';
 import { type Cluster } from '../api/clusters.ts';
-import { formatLabels } from '../ui/cluster-labels.ts';
 import { useMutationWithNotification } from '../ui/use-action.ts';
-import { parseLabels, validateLabels } from './form-values.ts';
+import { findFieldErrors } from './form-errors.ts';
+import { formatLabelLines, parseLabels, validateLabels } from './form-values.ts';
 
 /** Assigns the labels of a cluster that backs itself up. */
 export function LabelsForm({ cluster: { name, labels } }: { readonly cluster: Cluster }) {
-  const [text, setText] = useState(() => formatLabels(labels, '\n'));
+  const [text, setText] = useState(() => formatLabelLines(labels));
   const [error, setError] = useState<string>();
   const saveMutation = useMutationWithNotification(
     () => {
@@ -24,9 +24,10 @@ export function LabelsForm({ cluster: { name, labels } }: { readonly cluster: Cl
     () => 'The labels are saved.',
   );
   const validateAndSave = (): void => {
-    const message = validateLabels(text).labels;
+    const message = validateLabels(text, labels).labels;
     setError(message);
-    if (message === undefined) saveMutation.mutate();
+    if (message === undefined)
+      saveMutation.mutate(undefined, { onError: (refusal) => setError(findFieldErrors(refusal)?.labels) });
   };
   return (
     <Stack gap="xs" maw={920}>

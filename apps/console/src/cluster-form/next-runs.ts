@@ -2,7 +2,7 @@ import { bodyOf } from '@etcd-kloset/client';
 import { useDebouncedValue } from '@mantine/hooks';
 import { useQuery } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
-import { describeError } from '../ui/error-alert.tsx';
+import { describeError } from '../ui/api-messages.ts';
 import { formatTimeList } from '../ui/time.ts';
 import { findFieldErrors } from './form-errors.ts';
 import { type FormErrors, type FormValues } from './form-values.ts';

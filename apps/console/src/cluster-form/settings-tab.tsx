@@ -9,6 +9,7 @@ import { useHasRole } from '../api/session.ts';
 import { storesQuery } from '../api/stores.ts';
 import { retentionQuery } from '../cluster/cluster-queries.ts';
 import { formatRetentionRules } from '../snapshot/retention-text.ts';
+import { useSetSuspended } from '../ui/actions.tsx';
 import { formatLabels } from '../ui/cluster-labels.ts';
 import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { Fact } from '../ui/fact.tsx';
@@ -154,16 +155,7 @@ function StoredPolicy({
 
 function SuspendCluster({ cluster }: { readonly cluster: Cluster }) {
   const isSuspended = cluster.suspended === true;
-  const suspendMutation = useMutationWithNotification(
-    () =>
-      bodyOf(
-        api.PATCH('/v1/clusters/{cluster}', {
-          params: { path: { cluster: cluster.name } },
-          body: { suspended: isSuspended ? null : true },
-        }),
-      ),
-    ({ suspended }) => (suspended === true ? 'The cluster is suspended.' : 'The cluster is resumed.'),
-  );
+  const suspendMutation = useSetSuspended(cluster.name);
   return (
     <Stack gap="xs" maw={920} component="section" aria-label="Suspend cluster">
       <Title order={2}>Suspend cluster</Title>
@@ -175,7 +167,7 @@ function SuspendCluster({ cluster }: { readonly cluster: Cluster }) {
         <Button
           variant="default"
           loading={suspendMutation.isPending}
-          onClick={() => suspendMutation.mutate()}
+          onClick={() => suspendMutation.mutate(!isSuspended)}
         >
           {isSuspended ? 'Resume cluster' : 'Suspend cluster'}
         </Button>

@@ -9,10 +9,16 @@ import { downloadFile } from '../snapshot/text-viewer.tsx';
 import { Command } from '../ui/command.tsx';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { chooseDefaultStore } from './form-values.ts';
+import { NameWarning } from './name-warning.tsx';
+
+interface SetupCommandProps {
+  readonly stores: readonly Store[];
+  readonly name: string;
+  readonly onNameChange: (name: string) => void;
+}
 
 /** Hands out the key, the IAM policy and the command for a cluster whose etcd the services cannot reach. */
-export function SetupCommand({ stores }: { readonly stores: readonly Store[] }) {
-  const [cluster, setCluster] = useState('');
+export function SetupCommand({ stores, name: cluster, onNameChange }: SetupCommandProps) {
   const [store, setStore] = useState(() => chooseDefaultStore(stores));
   const { data, error, isPending, mutate, reset } = useClusterKey(store, cluster);
   const isTeam = useIsLimitedToClusters();
@@ -37,7 +43,7 @@ export function SetupCommand({ stores }: { readonly stores: readonly Store[] }) 
               label="Name"
               required
               value={cluster}
-              onChange={({ target }) => setCluster(target.value)}
+              onChange={({ target }) => onNameChange(target.value)}
             />
             <NativeSelect
               label="Store"
@@ -50,6 +56,7 @@ export function SetupCommand({ stores }: { readonly stores: readonly Store[] }) 
             </Button>
           </Group>
         </form>
+        <NameWarning name={cluster} />
         {error && <ErrorAlert error={error} />}
         {data && (
           <>

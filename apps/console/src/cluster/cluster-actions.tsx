@@ -1,7 +1,7 @@
 import { bodyOf } from '@etcd-kloset/client';
 import { Group, Button } from '@mantine/core';
 import { Link } from 'wouter';
-import { useBackUp, useSetSchedulePaused } from '../ui/actions.ts';
+import { useBackUp, useSetSchedulePaused } from '../ui/actions.tsx';
 import { api } from '../api/client.ts';
 import { backsItselfUp, type Cluster, getDefinitionSource } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';

@@ -1,16 +1,25 @@
-import { Stack, Text } from '@mantine/core';
+import { Button, Stack } from '@mantine/core';
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useMemo } from 'react';
 import { Link } from 'wouter';
-import { hasOwnSchedule, hasContinuousBackup, type Cluster, isWaitingForRedis } from '../api/clusters.ts';
+import {
+  getDefinitionSource,
+  hasOwnSchedule,
+  hasContinuousBackup,
+  type Cluster,
+  isWaitingForRedis,
+} from '../api/clusters.ts';
 import { listClusterProblems, problemsQuery } from '../api/problems.ts';
+import { useHasRole } from '../api/session.ts';
 import { RunningJob } from '../jobs/running-job.tsx';
 import { BackupAge, LastDrill } from '../overview/cluster-health.tsx';
 import { ClusterProblems } from '../problems/problem-finding.tsx';
 import { formatRetentionRules } from '../snapshot/retention-text.ts';
 import { TimelineSection } from '../timeline/timeline-section.tsx';
+import { useSetSuspended } from '../ui/actions.tsx';
 import { ErrorAlert } from '../ui/error-alert.tsx';
 import { Fact } from '../ui/fact.tsx';
+import { Finding } from '../ui/finding.tsx';
 import { formatCountWithNoun, formatDuration } from '../ui/format.ts';
 import { Loading } from '../ui/query-result.tsx';
 import { Status } from '../ui/status.tsx';
@@ -57,7 +66,9 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
   return (
     <Stack gap="lg">
       <Stack gap="xs" className="hidden-if-empty">
-        {health.status === 'suspended' && <Text size="sm">{health.summary}</Text>}
+        {cluster.suspended === true || health.status === 'suspended' ? (
+          <Suspension cluster={cluster} />
+        ) : undefined}
         <ClusterProblems
           cluster={cluster}
           problems={listClusterProblems(cluster, problemsQueryResult.data ?? [])}
@@ -78,6 +89,26 @@ export function ClusterOverview({ cluster }: { readonly cluster: Cluster }) {
       {hasSnapshots && <SizePlot entries={historyEntries} />}
       {snapshotsQueryResult.isPending ? <Loading /> : <HistoryTable entries={historyEntries} />}
     </Stack>
+  );
+}
+
+function Suspension({ cluster }: { readonly cluster: Cluster }) {
+  const { isPending, mutate: setSuspended } = useSetSuspended(cluster.name);
+  const canResume =
+    useHasRole('admin') && getDefinitionSource(cluster) === 'api' && cluster.suspended === true;
+  return (
+    <Finding
+      tone="none"
+      title="No backups are taken"
+      message="The cluster is suspended."
+      advice={canResume ? undefined : 'An administrator can resume it where it is defined.'}
+    >
+      {canResume && (
+        <Button size="compact-sm" variant="default" loading={isPending} onClick={() => setSuspended(false)}>
+          Resume cluster
+        </Button>
+      )}
+    </Finding>
   );
 }
 

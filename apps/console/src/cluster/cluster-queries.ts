@@ -105,6 +105,7 @@ const HISTORY_EVENTS = [
   'cluster.caught-up',
   'cluster.registered',
   'cluster.changed',
+  'incident.confirmed',
   'schedule.missed',
   'snapshot.found',
   'snapshots.forgotten',

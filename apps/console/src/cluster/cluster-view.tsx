@@ -1,3 +1,4 @@
+import { ApiProblem } from '@etcd-kloset/client';
 import { Group, Stack, Text, Title } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useState, lazy, Suspense } from 'react';
@@ -15,6 +16,7 @@ import DrillsTab from '../jobs/drills-tab.tsx';
 import { ClusterActions } from './cluster-actions.tsx';
 import { ClusterOverview } from './cluster-overview.tsx';
 import { clusterQuery } from './cluster-queries.ts';
+import { InactiveCluster } from './inactive-cluster.tsx';
 import { type Probe, ConnectionTestResult } from './members-table.tsx';
 import RestoreView from './restore-view.tsx';
 
@@ -47,6 +49,8 @@ function ClusterPage({ name, tab }: Required<ClusterViewProps>) {
   usePageTitle(name);
   const clusterQueryResult = useQuery(clusterQuery(name));
   const [connectionTestResult, setConnectionTestResult] = useState<Probe>();
+  const { error } = clusterQueryResult;
+  if (error instanceof ApiProblem && error.code === 'cluster.unknown') return <InactiveCluster name={name} />;
   return (
     <QueryResult query={clusterQueryResult}>
       {(cluster) => (

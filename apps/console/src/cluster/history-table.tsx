@@ -1,7 +1,7 @@
 import { Group, Button, SegmentedControl, Stack, Text, Title } from '@mantine/core';
 import { useState, useMemo, useCallback, memo } from 'react';
 import { Link } from 'wouter';
-import { usePinSnapshot, useRetryJob } from '../ui/actions.ts';
+import { usePinSnapshot, useRetryJob } from '../ui/actions.tsx';
 import { useCanOrder, useHasRole } from '../api/session.ts';
 import { toPointChoice, buildComparePagePath, buildRestorePagePath } from '../snapshot/restore-point.ts';
 import { formatBytes, formatCount } from '../ui/format.ts';
@@ -178,7 +178,7 @@ const HistoryRow = memo(function HistoryRow({
         <span className="dim">{escapeInvisibleCharacters(text ?? '')}</span>
         {repeatCount !== undefined && ` (${formatCount(repeatCount)} times)`}
       </td>
-      <td className="mantine-visible-from-sm number">{snapshot && formatBytes(snapshot.bytes.stream)}</td>
+      <td className="mantine-visible-from-sm number">{snapshot && formatBytes(snapshot.bytes.database)}</td>
       <td className="mantine-visible-from-sm number">{snapshot && formatBytes(snapshot.bytes.added)}</td>
       <td className="mantine-visible-from-md dim">{describeRetentionDecision(retentionDecision)}</td>
       <td className="number row-actions">

@@ -1,5 +1,5 @@
 import { type components } from '@etcd-kloset/client';
-import { Stack, Table } from '@mantine/core';
+import { Stack } from '@mantine/core';
 import { Finding } from '../ui/finding.tsx';
 import { formatBytes, formatCount, formatCountWithNoun } from '../ui/format.ts';
 import { Status } from '../ui/status.tsx';
@@ -41,7 +41,7 @@ export function ConnectionTestResult({ probe }: { readonly probe: Probe }) {
         <Status tone="error">The cluster has no quorum. It cannot elect a leader or serve requests.</Status>
       )}
       {members.length > 0 && (
-        <Table.ScrollContainer minWidth={560} type="native" tabIndex={0}>
+        <div className="members" tabIndex={0}>
           <table className="rows">
             <thead>
               <tr>
@@ -59,7 +59,7 @@ export function ConnectionTestResult({ probe }: { readonly probe: Probe }) {
               ))}
             </tbody>
           </table>
-        </Table.ScrollContainer>
+        </div>
       )}
     </Stack>
   );

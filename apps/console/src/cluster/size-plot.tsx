@@ -35,7 +35,7 @@ export function SizePlot({ entries }: SizePlotProps) {
   } = useMemo(() => toSeries(entries, sinceMs), [entries, sinceMs]);
   const [firstSnapshot, lastSnapshot] = [snapshots[0], snapshots.at(-1)];
   const growthBytes =
-    firstSnapshot && lastSnapshot ? lastSnapshot.bytes.stream - firstSnapshot.bytes.stream : 0;
+    firstSnapshot && lastSnapshot ? lastSnapshot.bytes.database - firstSnapshot.bytes.database : 0;
   return (
     <Stack gap="xs" component="section">
       <Group justify="space-between" gap="sm">
@@ -59,7 +59,7 @@ export function SizePlot({ entries }: SizePlotProps) {
             links={snapshotLinks}
             failureTimesMs={failureTimesMs}
             title="Database size"
-            summary={`${formatBytes(lastSnapshot.bytes.stream)} (${growthBytes < 0 ? '−' : '+'}${formatBytes(Math.abs(growthBytes))})`}
+            summary={`${formatBytes(lastSnapshot.bytes.database)} (${growthBytes < 0 ? '−' : '+'}${formatBytes(Math.abs(growthBytes))})`}
             values={databaseSizeSeries}
           />
           <Plot
@@ -85,7 +85,7 @@ function toSeries(entries: readonly HistoryEntry[], sinceMs: number) {
   return {
     snapshots,
     times: snapshots.map(({ time }) => Date.parse(time) / 1000),
-    sizes: snapshots.map(({ bytes }) => bytes.stream),
+    sizes: snapshots.map(({ bytes }) => bytes.database),
     added: snapshots.map(({ bytes }) => bytes.added),
     links: snapshots.map((snapshot) => buildSnapshotPath(snapshot)),
     failureTimesMs: entriesInPeriod

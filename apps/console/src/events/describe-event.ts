@@ -1,5 +1,6 @@
 import { type CloudEvent } from '@etcd-kloset/client';
 import { formatDeletedKinds, buildMassDeletionPath } from '../deleted/mass-deletion.ts';
+import { withoutApiAdvice } from '../ui/api-messages.ts';
 import { buildClusterPath } from '../ui/cluster-link.tsx';
 import {
   formatBytes,
@@ -141,6 +142,12 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
       `To ${requestedBy}${purpose === undefined ? '' : ` for ${purpose}`}${approvedBy === undefined ? '' : `, approved by ${approvedBy}`}`,
   ],
   'snapshot.downloaded': ['people', 'none', 'Snapshot downloaded', describeRequester],
+  'incident.confirmed': [
+    'people',
+    'none',
+    'Confirmed as intended',
+    ({ title, requestedBy }) => `${title}, by ${requestedBy}`,
+  ],
   'restore.started': ['people', 'none', 'Restore started', describeRequester],
   'values.read': [
     'people',
@@ -194,6 +201,13 @@ const DISPLAYS: { readonly [Type in CloudEvent['type']]: Display<EventData<Type>
   'webhook.test': [undefined, 'none', 'Test notification'],
 };
 
+const STATE_CHANGES = {
+  suspended: 'Cluster suspended',
+  resumed: 'Cluster resumed',
+  'schedule-paused': 'Scheduled backups paused',
+  'schedule-resumed': 'Scheduled backups resumed',
+} as const;
+
 function describeRequester({ requestedBy }: { readonly requestedBy?: string }): string {
   return requestedBy === undefined ? '' : `by ${requestedBy}`;
 }
@@ -209,7 +223,7 @@ export function describeEvent({ type, data }: CloudEvent): {
   const details = describeDetails?.(data);
   return {
     tone: typeof tone === 'string' ? tone : tone(data),
-    title,
+    title: type === 'cluster.changed' && data.change !== undefined ? STATE_CHANGES[data.change] : title,
     details: details && escapeInvisibleCharacters(details),
   };
 }
@@ -244,7 +258,7 @@ function describeFailure({
 }: {
   readonly error: { readonly message: string; readonly advice?: string };
 }): string {
-  return advice === undefined ? message : `${asSentence(message)} ${advice}`;
+  return advice === undefined ? message : `${asSentence(message)} ${withoutApiAdvice(advice)}`;
 }
 
 function describeBackupAge({

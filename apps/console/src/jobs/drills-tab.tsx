@@ -2,7 +2,7 @@ import { bodyOf, type components } from '@etcd-kloset/client';
 import { Group, Button, Stack, Text, Title } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
-import { useStartDrill } from '../ui/actions.ts';
+import { useStartDrill } from '../ui/actions.tsx';
 import { api } from '../api/client.ts';
 import { type Cluster } from '../api/clusters.ts';
 import { useCanDrill } from './pipeline-queries.ts';

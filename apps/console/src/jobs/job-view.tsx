@@ -2,8 +2,9 @@ import { bodyOf } from '@etcd-kloset/client';
 import { Group, Button, Stack, Title } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
-import { useRetryJob } from '../ui/actions.ts';
+import { useRetryJob } from '../ui/actions.tsx';
 import { api } from '../api/client.ts';
+import { clustersQuery } from '../api/clusters.ts';
 import { useHasRole } from '../api/session.ts';
 import { type Job } from './pipeline-queries.ts';
 import { buildSnapshotPath } from '../snapshot/restore-point.ts';
@@ -56,7 +57,8 @@ function JobDetails({ job }: { readonly job: Job }) {
   } = job;
   const [tone, label] = STATES[state];
   const retryMutation = useRetryJob();
-  const canRetry = useHasRole('operator') && (state === 'failed' || state === 'cancelled');
+  const isActive = useQuery(clustersQuery).data?.some(({ name }) => name === cluster) === true;
+  const canRetry = useHasRole('operator') && isActive && (state === 'failed' || state === 'cancelled');
   return (
     <Stack gap="md" maw={920}>
       <Group gap="sm" align="baseline">

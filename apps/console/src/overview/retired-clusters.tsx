@@ -1,8 +1,7 @@
-import { itemsOf } from '@etcd-kloset/client';
 import { Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
-import { api } from '../api/client.ts';
+import { retiredClustersQuery } from '../api/clusters.ts';
 import { buildRestorePagePath } from '../snapshot/restore-point.ts';
 import { formatCountWithNoun } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
@@ -10,16 +9,7 @@ import { RelativeTime } from '../ui/relative-time.tsx';
 
 /** The retired clusters that still have backups, each with a link to its restore page. */
 export function RetiredClusters() {
-  const { data = [] } = useQuery({
-    queryKey: ['retired clusters'],
-    queryFn: () =>
-      Array.fromAsync(
-        itemsOf((cursor) =>
-          api.GET('/v1/clusters', { params: { query: { retired: 'true', limit: 1000, cursor } } }),
-        ),
-      ),
-    refetchInterval: 60_000,
-  });
+  const { data = [] } = useQuery(retiredClustersQuery);
   const clusters = data.flatMap(({ name, store, status: { newest, backupsExpireAt } }) =>
     newest ? { name, store, newest, backupsExpireAt } : [],
   );

@@ -9,7 +9,7 @@ import { useCanOrder, useHasRole } from '../api/session.ts';
 import { buildMassDeletionPath } from '../deleted/mass-deletion.ts';
 import { useCanDrill } from '../jobs/pipeline-queries.ts';
 import { buildRestorePagePath, useStorePermissions } from '../snapshot/restore-point.ts';
-import { useBackUp, useStartDrill, useRunMaintenanceTask, useSetSchedulePaused } from '../ui/actions.ts';
+import { useBackUp, useStartDrill, useRunMaintenanceTask, useSetSchedulePaused } from '../ui/actions.tsx';
 import { buildClusterPath } from '../ui/cluster-link.tsx';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
 import { useMutationWithNotification } from '../ui/use-action.ts';
@@ -32,6 +32,8 @@ export function ProblemActions(props: ProblemProps) {
   // Without the list of deleted objects, the command is the next step, and not the rollback of the whole cluster.
   const hasNextLink = isRestoreNext && (canBrowse || code !== 'etcd.mass-deletion');
   const canApplyRemedy = useCanApplyRemedy(props.problem);
+  const role = getRemedyRole(props.problem);
+  const hasRole = useHasRole(role);
   const RemedyComponent = action && REMEDIES[action];
   return (
     <>
@@ -55,17 +57,25 @@ export function ProblemActions(props: ProblemProps) {
           variant={props.isNext && !isRestoreNext ? 'filled' : 'default'}
         />
       )}
+      {!hasRole && action !== undefined && (
+        <span className="dim small">
+          {props.problem.incident === undefined ? 'This step' : 'Confirming'} needs the {role} role.
+        </span>
+      )}
     </>
   );
 }
 
-function useCanApplyRemedy({ code, action }: Problem): boolean {
+function getRemedyRole({ code, action }: Problem): 'admin' | 'operator' | 'requester' {
+  if (code === 'retention.held' || action === 'check' || action === 'renew-key') return 'admin';
+  return action === 'back-up' ? 'requester' : 'operator';
+}
+
+function useCanApplyRemedy(problem: Problem): boolean {
   const [canRelease, canDrill] = [useCanOrder('admin'), useCanDrill()];
-  const hasRole = useHasRole(
-    action === 'check' || action === 'renew-key' ? 'admin' : action === 'back-up' ? 'requester' : 'operator',
-  );
-  if (code === 'retention.held') return canRelease;
-  return action === 'drill' ? canDrill : hasRole;
+  const hasRole = useHasRole(getRemedyRole(problem));
+  if (problem.code === 'retention.held') return canRelease;
+  return problem.action === 'drill' ? canDrill : hasRole;
 }
 
 function listProblemLinks(
@@ -150,9 +160,31 @@ function BackUpNowButton({ name, variant, cluster }: RemedyProps) {
   );
 }
 
-/** Requires a second click, because after the confirmation `latest` refers to the snapshots of the new cluster. */
-function ConfirmNewClusterButton({ name, problem }: RemedyProps) {
+interface ConfirmationButtonsProps extends Pick<RemedyButtonProps, 'name' | 'action'> {
+  readonly label: string;
+  readonly confirmLabel: string;
+  readonly consequence: string;
+}
+
+/** A confirmation cannot be undone, so it takes a second click, after its consequence has been shown. */
+function ConfirmationButtons({ label, confirmLabel, consequence, ...props }: ConfirmationButtonsProps) {
   const [isConfirming, setConfirming] = useState(false);
+  return (
+    <>
+      {/* This button keeps its place, so that a double click does not confirm. */}
+      <Button size="compact-sm" variant="default" onClick={() => setConfirming(!isConfirming)}>
+        {isConfirming ? 'Cancel' : `${label}…`}
+      </Button>
+      {isConfirming && (
+        <div className="confirmation small">
+          <RemedyButton {...props} label={confirmLabel} color="red.9" variant="filled" /> {consequence}
+        </div>
+      )}
+    </>
+  );
+}
+
+function ConfirmNewClusterButton({ name, problem }: RemedyProps) {
   const backupMutation = useMutationWithNotification(
     async () => {
       await confirmIncident(name, problem);
@@ -160,24 +192,14 @@ function ConfirmNewClusterButton({ name, problem }: RemedyProps) {
     },
     () => 'The new cluster is confirmed, and its backup is queued.',
   );
-  const confirmationToggleButton = (
-    <Button size="compact-sm" variant="default" onClick={() => setConfirming(!isConfirming)}>
-      {isConfirming ? 'Cancel' : 'It is a new cluster…'}
-    </Button>
-  );
   return (
-    <>
-      {isConfirming && (
-        <RemedyButton
-          label="Confirm and back up"
-          name={name}
-          action={backupMutation}
-          color="red.9"
-          variant="filled"
-        />
-      )}
-      {confirmationToggleButton}
-    </>
+    <ConfirmationButtons
+      label="It is a new cluster"
+      confirmLabel="Confirm and back up"
+      consequence="The newest stored write is then that of the new cluster."
+      name={name}
+      action={backupMutation}
+    />
   );
 }
 
@@ -186,7 +208,7 @@ function confirmIncident(cluster: string, { incident }: Problem) {
   return bodyOf(api.POST('/v1/clusters/{cluster}/confirmations', request));
 }
 
-function ConfirmButton({ name, variant, problem }: RemedyProps) {
+function ConfirmButton({ name, problem }: RemedyProps) {
   const confirmation = useMutationWithNotification(
     () => confirmIncident(name, problem),
     ({ state }) =>
@@ -195,7 +217,15 @@ function ConfirmButton({ name, variant, problem }: RemedyProps) {
         : 'The request is queued. The maintenance worker will release the restore points.',
   );
   const label = problem.code === 'retention.held' ? 'Release restore points' : 'It was intended';
-  return <RemedyButton label={label} name={name} variant={variant} action={confirmation} />;
+  return (
+    <ConfirmationButtons
+      label={label}
+      confirmLabel="Confirm"
+      consequence="This closes the problem, and retention may then remove the restore points that it holds."
+      name={name}
+      action={confirmation}
+    />
+  );
 }
 
 function RunDrillButton({ name, variant, problem }: RemedyProps) {

@@ -1,4 +1,4 @@
-import { Button, Card, Center, Code, Divider, PasswordInput, Stack, Text, Title } from '@mantine/core';
+import { Button, Card, Center, Code, Divider, TextInput, Stack, Text, Title } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
 import { API_URL } from '../api/client.ts';
@@ -41,7 +41,8 @@ export function SignIn({ openid: openidProvider }: SignInProps) {
             }}
           >
             <Stack>
-              <PasswordInput
+              <TextInput
+                type="password"
                 label="API key"
                 description={
                   <>

@@ -15,7 +15,7 @@ const TITLES: Record<CommandName, string> = {
   levels: 'List the keys',
   export: 'Export objects as manifests',
   value: 'Print the value',
-  manifest: 'Restore the object',
+  manifest: 'Create the object again, if it was deleted',
   versions: 'List the versions of the key in this snapshot',
   history: 'List the versions of the key in all snapshots',
   diff: 'Compare',

@@ -49,16 +49,9 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
     else if (next !== 'time' && next !== 'revision') onChange({ snapshot: next });
   };
   const submitInput = (text: string): void => {
-    const timeOrRevision = modeOrSnapshotId === 'time' ? parseTime(text) : Number(text.replaceAll(',', ''));
-    if (typeof timeOrRevision === 'string') onChange({ snapshot: 'latest', time: timeOrRevision });
-    else if (Number.isSafeInteger(timeOrRevision) && timeOrRevision! > 0)
-      onChange({ snapshot: 'latest', revision: timeOrRevision });
-    else
-      setError(
-        modeOrSnapshotId === 'time'
-          ? 'Enter a time such as “10m ago” or “2026-11-24 14:05”.'
-          : 'Enter a whole number.',
-      );
+    const choice = (modeOrSnapshotId === 'time' ? parseTimeInput : parseRevisionInput)(text);
+    setError(typeof choice === 'string' ? choice : undefined);
+    if (typeof choice !== 'string') onChange(choice);
   };
   return (
     <Group gap="xs" align="start">
@@ -90,7 +83,7 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
           }
           error={error}
           onBlur={({ currentTarget: { value: text, defaultValue } }) =>
-            text !== defaultValue && submitInput(text)
+            text === defaultValue ? setError(undefined) : submitInput(text)
           }
           onKeyDown={({ key, currentTarget }) => key === 'Enter' && currentTarget.blur()}
           w={modeOrSnapshotId === 'time' ? 260 : 140}
@@ -98,6 +91,21 @@ function PointPickerFields({ label, cluster, store, value, onChange }: PointPick
       )}
     </Group>
   );
+}
+
+/** @returns the restore point, or the error for the field */
+function parseTimeInput(text: string): PointChoice | string {
+  const time = parseTime(text);
+  if (time === undefined) return 'Enter an existing time, such as “10m ago” or “2026-11-24 14:05”.';
+  return Date.parse(time) > Date.now() ? 'This time is in the future.' : { snapshot: 'latest', time };
+}
+
+/** @returns the restore point, or the error for the field */
+function parseRevisionInput(text: string): PointChoice | string {
+  const revision = /^\s*\d+(,\d{3})*\s*$/.test(text) ? Number(text.replaceAll(',', '')) : 0;
+  return Number.isSafeInteger(revision) && revision > 0
+    ? { snapshot: 'latest', revision }
+    : 'Enter a whole number.';
 }
 
 /** If the API has refused `latest` or a time, selects the older or doubtful state that it offers instead. */

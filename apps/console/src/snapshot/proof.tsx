@@ -1,4 +1,4 @@
-import { Stack, Table, Text } from '@mantine/core';
+import { Stack, Text } from '@mantine/core';
 import { formatCount } from '../ui/format.ts';
 import { Status } from '../ui/status.tsx';
 import { type SnapshotRecord } from './restore-point.ts';
@@ -17,40 +17,40 @@ export function MemberHashComparison({ record }: { readonly record: SnapshotReco
     <Stack gap="xs">
       <Text size="sm">{proofReason ?? EXPLANATIONS[proof]}</Text>
       {hashKV.length > 0 && (
-        <Table verticalSpacing={4}>
-          <Table.Thead>
-            <Table.Tr>
-              <Table.Th>Member</Table.Th>
-              <Table.Th>HashKV</Table.Th>
-              <Table.Th ta="right">Revision</Table.Th>
-            </Table.Tr>
-          </Table.Thead>
-          <Table.Tbody>
+        <table className="rows fitted">
+          <thead>
+            <tr>
+              <th>Member</th>
+              <th>HashKV</th>
+              <th className="number">Revision</th>
+            </tr>
+          </thead>
+          <tbody>
             {hashKV.map(
               ({ member, memberId, hash, equal: matchesSnapshot, revision, source: isSourceMember }) => (
-                <Table.Tr key={memberId}>
-                  <Table.Td className="long">
+                <tr key={memberId}>
+                  <td className="long">
                     {member === '' ? memberId : member}
                     {isSourceMember && (
                       <Text size="xs" c="dimmed">
                         source of the snapshot
                       </Text>
                     )}
-                  </Table.Td>
-                  <Table.Td>
+                  </td>
+                  <td>
                     <Status tone={matchesSnapshot ? 'good' : 'error'}>
                       {matchesSnapshot ? 'matches' : 'differs'}
                     </Status>
                     <Text size="xs" c="dimmed" ff="monospace">
                       {hash.toString(16).padStart(8, '0')}
                     </Text>
-                  </Table.Td>
-                  <Table.Td ta="right">{formatCount(revision)}</Table.Td>
-                </Table.Tr>
+                  </td>
+                  <td className="number">{formatCount(revision)}</td>
+                </tr>
               ),
             )}
-          </Table.Tbody>
-        </Table>
+          </tbody>
+        </table>
       )}
     </Stack>
   );

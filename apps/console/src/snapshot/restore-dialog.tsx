@@ -32,6 +32,8 @@ interface RestoreDialogProps {
   readonly sources: readonly RestoreSource[];
   /** Whether the user has already revealed the Secret that is being restored. */
   readonly withSecrets?: boolean;
+  /** Whether the objects may still exist, and the user wants their earlier state. */
+  readonly replacesExisting?: boolean | undefined;
   /** What the caller's selection leaves out. */
   readonly omissionNote?: string | undefined;
   readonly onClose: () => void;
@@ -43,7 +45,13 @@ const RECREATABLE: Record<Recreatable, string> = {
 };
 
 /** Offers objects as a manifest, and lists what the file contains and omits. The console never writes to a cluster. */
-export function RestoreDialog({ sources, withSecrets = false, omissionNote, onClose }: RestoreDialogProps) {
+export function RestoreDialog({
+  sources,
+  withSecrets = false,
+  replacesExisting = false,
+  omissionNote,
+  onClose,
+}: RestoreDialogProps) {
   const { cluster, store } = sources[0]!.point;
   const { canShowSecrets } = useStorePermissions({ store });
   const [showSecrets, setShowSecrets] = useState(withSecrets);
@@ -130,7 +138,9 @@ export function RestoreDialog({ sources, withSecrets = false, omissionNote, onCl
         <QueryResult query={manifestQuery}>
           {(manifest) => (
             <>
-              {!hasOnlyPlainKeys && <ManifestContents manifest={manifest} />}
+              {!hasOnlyPlainKeys && (
+                <ManifestContents manifest={manifest} replacesExisting={replacesExisting} />
+              )}
               {manifest.writeBack.length > 0 && <PlainKeys manifest={manifest} />}
             </>
           )}
@@ -177,8 +187,16 @@ function PlainKeys({ manifest: { leftOut, writeBack } }: { readonly manifest: Ma
   );
 }
 
-function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
-  const { yaml, included, leftOut, remarks, commands } = manifest;
+function ManifestContents({
+  manifest,
+  replacesExisting,
+}: {
+  readonly manifest: Manifest;
+  readonly replacesExisting: boolean;
+}) {
+  const { yaml, included, leftOut, remarks, commands, file } = manifest;
+  // `kubectl apply` would keep the fields that were added since.
+  const applyText = commands.apply.join('\n') + (replacesExisting ? ` || kubectl replace -f ${file}` : '');
   return (
     <>
       <Finding
@@ -239,12 +257,14 @@ function ManifestContents({ manifest }: { readonly manifest: Manifest }) {
           )}
           <Text size="sm" mb={-10}>
             To restore them into the same cluster, prefer the command under “Recent changes”, which also
-            restores owners and changed fields. Otherwise review the file, then create its objects. The
-            console does not write to the cluster.
+            restores owners and changed fields. Otherwise review the file, then run this.{' '}
+            {replacesExisting
+              ? 'It creates the missing objects, and replaces those that it reports as existing.'
+              : 'It creates the missing objects, and leaves those that it reports as existing alone.'}
             {commands.apply.length > 1 &&
               ' The first command reports custom resources as unknown kinds, and the last one reports the other objects as existing.'}
           </Text>
-          <Command text={commands.apply.join('\n')} label="Apply" />
+          <Command text={applyText} label="Apply" />
           <TextViewer text={yaml} />
         </>
       )}
@@ -281,14 +301,19 @@ function EntryList({ label, entries }: { readonly label: string; readonly entrie
   );
 }
 
-interface SelectionBarProps {
+interface SelectionBarProps extends Pick<RestoreDialogProps, 'replacesExisting'> {
   readonly sources: readonly RestoreSource[];
   readonly buttonLabel?: string;
   readonly onClear: () => void;
 }
 
 /** A floating bar that counts the selected keys and opens the restore dialog. */
-export function SelectionBar({ sources, buttonLabel = 'Restore selected…', onClear }: SelectionBarProps) {
+export function SelectionBar({
+  sources,
+  buttonLabel = 'Restore selected…',
+  replacesExisting,
+  onClear,
+}: SelectionBarProps) {
   const [isRestoreDialogOpen, setRestoreDialogOpen] = useState(false);
   const selectedKeyCount = sources.reduce((sum, { keys }) => sum + keys.length, 0);
   return (
@@ -305,7 +330,11 @@ export function SelectionBar({ sources, buttonLabel = 'Restore selected…', onC
         </Button>
       </ActionBar>
       {isRestoreDialogOpen && selectedKeyCount > 0 && (
-        <RestoreDialog sources={sources} onClose={() => setRestoreDialogOpen(false)} />
+        <RestoreDialog
+          sources={sources}
+          replacesExisting={replacesExisting}
+          onClose={() => setRestoreDialogOpen(false)}
+        />
       )}
     </>
   );

@@ -71,12 +71,14 @@ export function buildComparePagePath(
   where: Pick<RestorePoint, 'cluster'> & Partial<RestorePoint>,
   from: PointChoice | undefined,
   to: PointChoice,
+  filters: Query = {},
 ): string {
   return buildSnapshotPath({ ...where, id: to.snapshot, atRevision: to.revision }, 'diff', {
     time: to.time,
     before: from?.snapshot,
     beforeTime: from?.time,
     beforeRevision: from?.revision,
+    ...filters,
   });
 }
 

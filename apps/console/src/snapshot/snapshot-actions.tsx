@@ -2,7 +2,7 @@ import { bodyOf, itemsOf } from '@etcd-kloset/client';
 import { Button, Group, Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Link } from 'wouter';
-import { useStartDrill, usePinSnapshot } from '../ui/actions.ts';
+import { useStartDrill, usePinSnapshot } from '../ui/actions.tsx';
 import { api, API_URL } from '../api/client.ts';
 import { useCanOrder } from '../api/session.ts';
 import { useCanDrill } from '../jobs/pipeline-queries.ts';

@@ -1,6 +1,7 @@
-import { Anchor, Card, DataList, SimpleGrid, Stack, Table, Text, Title } from '@mantine/core';
+import { Anchor, Card, DataList, SimpleGrid, Stack, Text, Title } from '@mantine/core';
 import { type ReactNode } from 'react';
 import { Link } from 'wouter';
+import { formatLabels } from '../ui/cluster-labels.ts';
 import { Finding, type FindingProps } from '../ui/finding.tsx';
 import { formatBytes, formatCount, formatDuration, formatCountWithNoun } from '../ui/format.ts';
 import { escapeInvisibleCharacters } from '../ui/printable.ts';
@@ -112,6 +113,13 @@ function SnapshotFacts({ record }: { readonly record: SnapshotRecord }) {
         {parent}
       </Anchor>,
     ]);
+  if (record.job !== undefined)
+    facts.push([
+      'Job',
+      <Anchor key="" component={Link} href={`/jobs/${record.job}`} inherit>
+        View job
+      </Anchor>,
+    ]);
   if (copiedFrom !== undefined) facts.push(['Copied from', `${copiedFrom.snapshot} in ${copiedFrom.store}`]);
   const encryptionKeys = kubernetes?.encrypted ?? [];
   if (encryptionKeys.length > 0)
@@ -121,8 +129,7 @@ function SnapshotFacts({ record }: { readonly record: SnapshotRecord }) {
         .map(({ resources, provider, key }) => `${resources.join(', ')} with ${key} (${provider})`)
         .join('; '),
     ]);
-  const labelTexts = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
-  if (labelTexts.length > 0) facts.push(['Labels', escapeInvisibleCharacters(labelTexts.join(', '))]);
+  if (Object.keys(labels).length > 0) facts.push(['Labels', escapeInvisibleCharacters(formatLabels(labels))]);
   facts.push(['Created by', `${tool.name} ${tool.version}`]);
   return (
     <Stack gap="md">
@@ -144,18 +151,16 @@ function SnapshotFacts({ record }: { readonly record: SnapshotRecord }) {
             and manifests that a new host needs.
           </Text>
         ) : (
-          <Table verticalSpacing={2}>
-            <Table.Tbody>
+          <table className="rows fitted">
+            <tbody>
               {attachments.map(({ name, size }) => (
-                <Table.Tr key={name}>
-                  <Table.Td className="long">{escapeInvisibleCharacters(name)}</Table.Td>
-                  <Table.Td ta="right" className="nowrap">
-                    {formatBytes(size)}
-                  </Table.Td>
-                </Table.Tr>
+                <tr key={name}>
+                  <td className="long">{escapeInvisibleCharacters(name)}</td>
+                  <td className="number">{formatBytes(size)}</td>
+                </tr>
               ))}
-            </Table.Tbody>
-          </Table>
+            </tbody>
+          </table>
         )}
       </div>
     </Stack>

@@ -1,5 +1,5 @@
 import { bodyOf, itemsOf } from '@etcd-kloset/client';
-import { Anchor, Progress, Stack, Table, Text } from '@mantine/core';
+import { Anchor, Progress, Stack, Text } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { Link } from 'wouter';
@@ -40,7 +40,7 @@ export function SpaceUsage({ record }: { readonly record: SnapshotRecord }) {
   return (
     <Stack gap="sm">
       <Text size="sm">
-        The database is {formatBytes(record.bytes.stream)}. Keys and their versions use{' '}
+        The database is {formatBytes(record.bytes.database)}. Keys and their versions use{' '}
         {formatBytes(keyBucketBytes)}. The rest is overhead, and free space that defragmentation would
         reclaim.
       </Text>
@@ -68,19 +68,19 @@ function UsageBars({ parts: prefixUsages, point, isLinked: linksToKeyBrowser }: 
   const totalBytes = prefixUsages.reduce((sum, { bytes }) => sum + bytes, 0);
   const largestBytes = prefixUsages[0]?.bytes ?? 1;
   return (
-    <Table verticalSpacing={4} className="bars">
-      <Table.Thead>
-        <Table.Tr>
-          <Table.Th>Prefix</Table.Th>
-          <Table.Th ta="right">Size</Table.Th>
-          <Table.Th ta="right">Share</Table.Th>
-        </Table.Tr>
-      </Table.Thead>
-      <Table.Tbody>
+    <table className="rows fitted">
+      <thead>
+        <tr>
+          <th>Prefix</th>
+          <th className="number">Size</th>
+          <th className="number">Share</th>
+        </tr>
+      </thead>
+      <tbody>
         {(isExpanded ? prefixUsages : prefixUsages.slice(0, MAX_PARTS_SHOWN)).map(
           ({ prefix, name, keys: prefixKeyCount, bytes }) => (
-            <Table.Tr key={prefix}>
-              <Table.Td className="long">
+            <tr key={prefix}>
+              <td className="long">
                 {linksToKeyBrowser ? (
                   <Anchor component={Link} href={buildSnapshotPath(point, 'keys', { prefix })} size="sm">
                     {name}
@@ -94,24 +94,22 @@ function UsageBars({ parts: prefixUsages, point, isLinked: linksToKeyBrowser }: 
                   {formatCountWithNoun(prefixKeyCount, 'key')}
                 </Text>
                 <Progress value={(100 * bytes) / largestBytes} size={6} mt={2} aria-hidden />
-              </Table.Td>
-              <Table.Td ta="right" className="nowrap">
-                {formatBytes(bytes)}
-              </Table.Td>
-              <Table.Td ta="right">{((100 * bytes) / Math.max(totalBytes, 1)).toFixed(0)} %</Table.Td>
-            </Table.Tr>
+              </td>
+              <td className="number">{formatBytes(bytes)}</td>
+              <td className="number">{((100 * bytes) / Math.max(totalBytes, 1)).toFixed(0)} %</td>
+            </tr>
           ),
         )}
-      </Table.Tbody>
+      </tbody>
       {prefixUsages.length > MAX_PARTS_SHOWN && !isExpanded && (
-        <Table.Caption>
+        <caption>
           <Anchor component="button" type="button" size="sm" onClick={() => setExpanded(true)}>
             Show {formatCount(prefixUsages.length - MAX_PARTS_SHOWN)} more (
             {formatBytes(prefixUsages.slice(MAX_PARTS_SHOWN).reduce((sum, { bytes }) => sum + bytes, 0))})
           </Anchor>
-        </Table.Caption>
+        </caption>
       )}
-    </Table>
+    </table>
   );
 }
 

@@ -3,6 +3,7 @@ import { Alert, Button, Group, Stack } from '@mantine/core';
 import { useState } from 'react';
 import { Link } from 'wouter';
 import { buildSnapshotPath } from '../snapshot/restore-point.ts';
+import { withoutApiAdvice } from '../ui/api-messages.ts';
 import { ClusterLink } from '../ui/cluster-link.tsx';
 import { formatBytes, formatCount } from '../ui/format.ts';
 import { ProofStatus } from '../ui/proof-status.tsx';
@@ -40,7 +41,7 @@ export function SnapshotsTable({ page, isStale, cursor, onPageChange, onRefresh 
           variant="light"
           title={`The list is incomplete, because the store ${store} is unavailable`}
         >
-          {message} {advice}
+          {message} {withoutApiAdvice(advice ?? '')}
         </Alert>
       ))}
       {items.length === 0 ? (

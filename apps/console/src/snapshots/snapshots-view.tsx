@@ -4,6 +4,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { api } from '../api/client.ts';
 import { storesQuery } from '../api/stores.ts';
 import { ClusterSelect } from '../ui/cluster-select.tsx';
+import { DateInput } from '../ui/date-input.tsx';
 import { FilterSelect, useUrlFilters } from '../ui/filters.tsx';
 import { usePageTitle } from '../ui/page-title.ts';
 import { PROOFS } from '../ui/proof-status.tsx';
@@ -34,7 +35,7 @@ export default function SnapshotsView() {
   return (
     <Stack gap="md">
       <Title order={1}>Snapshots</Title>
-      <Group gap="sm" align="end">
+      <Group gap="sm" align="start">
         <ClusterSelect value={snapshotFilters.cluster} onChange={createFilterSetter('cluster')} />
         <FilterSelect
           name="store"
@@ -49,13 +50,11 @@ export default function SnapshotsView() {
           options={Object.entries(PROOFS).map(([proof, { title }]) => [proof, title])}
         />
         {(['from', 'to'] as const).map((name) => (
-          <TextInput
+          <DateInput
             key={name}
-            type="date"
             label={`${name === 'from' ? 'From' : 'To'} (${formatZone()})`}
             value={snapshotFilters[name]}
-            onChange={(event) => createFilterSetter(name)(event.currentTarget.value)}
-            w={150}
+            onChange={createFilterSetter(name)}
           />
         ))}
         <TextInput

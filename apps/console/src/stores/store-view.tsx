@@ -6,7 +6,7 @@ import { useIsLimitedToClusters, useHasRole } from '../api/session.ts';
 import { storesQuery, type Maintenance, maintenanceQuery, type Store } from '../api/stores.ts';
 import { ProblemFindings } from '../problems/problem-finding.tsx';
 import { formatRetentionRules } from '../snapshot/retention-text.ts';
-import { useRunMaintenanceTask } from '../ui/actions.ts';
+import { useRunMaintenanceTask } from '../ui/actions.tsx';
 import { formatLabels } from '../ui/cluster-labels.ts';
 import { Fact } from '../ui/fact.tsx';
 import { formatBytes, formatCount, formatCountWithNoun } from '../ui/format.ts';
@@ -100,6 +100,9 @@ function StoreFacts({ store }: { readonly store: Store }) {
           <>
             {formatBytes(sizes.kept)}{' '}
             <span className="dim">holding {formatBytes(sizes.streamed)} of snapshots</span>
+            <div className="dim small">
+              measured <RelativeTime time={sizes.asOf} />
+            </div>
           </>
         )}
       </Fact>

@@ -88,6 +88,11 @@ function StoreRows({ store, maintenance }: StoreRowsProps) {
         </td>
         <td className="number">
           {sizes === undefined ? <span className="dim">unknown</span> : formatBytes(sizes.kept)}
+          {sizes !== undefined && (
+            <div className="dim small">
+              measured <RelativeTime time={sizes.asOf} />
+            </div>
+          )}
         </td>
         <td className="number mantine-visible-from-sm">{formatCount(snapshotCount)}</td>
         <td className="number mantine-visible-from-sm">{formatCount(clusterCount)}</td>

@@ -7,6 +7,7 @@ import { formatCount, formatCountWithNoun, formatDuration } from '../ui/format.t
 import { PROOFS } from '../ui/proof-status.tsx';
 import { TONE_COLORS } from '../ui/status.tsx';
 import { getZoneOffsetMinutes, formatZone, formatTime, formatAxisTime } from '../ui/time.ts';
+import { choosePointAtTime } from './choose-point.ts';
 import { createTimeScale, chooseTicks } from './time-scale.ts';
 
 type Timeline = components['schemas']['Timeline'];
@@ -50,11 +51,11 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
   const hiddenTopPixels = hasActivity ? 0 : ACTIVITY_HEIGHT;
   const lanes = hasActivity ? Object.values(LANES) : [LANES.points];
   const chartTop = lanes[0]![0];
-  const selectTime = (time: number): void =>
+  const selectTime = (time: number, isForward?: boolean): void =>
     onSelect(
       time >= endTime
         ? NEWEST_WRITE
-        : { snapshot: 'latest', time: new Date(Math.round(time / 1000) * 1000).toISOString() },
+        : choosePointAtTime(Math.round(time / 1000) * 1000, restorableRanges, snapshots, isForward),
     );
   const onClick = (event: MouseEvent): void => {
     const { left, top } = event.currentTarget.getBoundingClientRect();
@@ -82,7 +83,10 @@ export function TimelineChart({ timeline, snapshots, selectedTime, onSelect }: T
     const stepsToMove = { ArrowLeft: -1, ArrowRight: 1, Home: -KEYBOARD_STEPS, End: Infinity }[event.key];
     if (stepsToMove === undefined) return;
     event.preventDefault();
-    selectTime(Math.max(startTime, selectedMs + (stepsToMove * (endTime - startTime)) / KEYBOARD_STEPS));
+    selectTime(
+      Math.max(startTime, selectedMs + (stepsToMove * (endTime - startTime)) / KEYBOARD_STEPS),
+      stepsToMove > 0,
+    );
   };
   const toSpanRectangle = (from: string, to: string) => ({
     x: scale.toX(from),

@@ -50,7 +50,8 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
     placeholderData: keepPreviousData,
     refetchInterval: 30_000,
   });
-  const pointQueryOptions = restorePointQuery(name, store, avoidDataLoss(requestedPoint, useDataLoss(name)));
+  const choice = avoidDataLoss(requestedPoint, useDataLoss(name));
+  const pointQueryOptions = restorePointQuery(name, store, choice);
   // Unlike the other pages, the timeline keeps `now` current by resolving it again whenever newer data has been stored.
   const newestDataQueryKeySuffix =
     requestedPoint.time === 'now' ? [cluster.status.newest?.id, cluster.status.followed?.revision] : [];
@@ -65,6 +66,9 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
       revision: next.revision?.toString() ?? null,
     });
   const resolvedPoint = pointQueryResult.data;
+  // A click on a link also submits a typed time. The links must therefore stay, and lead to that time before it is resolved.
+  const target = resolvedPoint ?? { id: choice.snapshot, cluster: name, store, atRevision: choice.revision };
+  const time = resolvedPoint === undefined ? choice.time : undefined;
   return (
     <Card withBorder component="section" aria-label="Timeline">
       <Stack gap="sm">
@@ -99,7 +103,7 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
               : 'The change log has no writes in this period.'}
           </Text>
         )}
-        <Group justify="space-between" align="end" gap="sm">
+        <Group justify="space-between" align="end" gap="sm" className="point-selection">
           <PointPicker
             label="Restore point"
             cluster={name}
@@ -107,23 +111,23 @@ export function TimelineSection({ cluster, snapshots }: TimelineSectionProps) {
             value={requestedPoint}
             onChange={selectRestorePoint}
           />
-          {resolvedPoint !== undefined && (
-            <Group gap="xs">
-              <Button component={Link} variant="default" href={buildSnapshotPath(resolvedPoint, 'keys')}>
+          {pointQueryResult.error === null && (
+            <Group gap="xs" className="point-actions">
+              <Button component={Link} variant="default" href={buildSnapshotPath(target, 'keys', { time })}>
                 Browse
               </Button>
               <Button
                 component={Link}
                 variant="default"
                 href={buildComparePagePath(
-                  resolvedPoint,
-                  requestedPoint.time === 'now' ? undefined : toPointChoice(resolvedPoint),
+                  target,
+                  requestedPoint.time === 'now' ? undefined : { ...toPointChoice(target), time },
                   NEWEST_WRITE,
                 )}
               >
                 {requestedPoint.time === 'now' ? 'Compare' : 'Compare with newest'}
               </Button>
-              <Button component={Link} variant="default" href={buildRestorePagePath(resolvedPoint)}>
+              <Button component={Link} variant="default" href={buildRestorePagePath(target, time)}>
                 Restore to this point…
               </Button>
             </Group>

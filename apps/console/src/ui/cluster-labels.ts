@@ -7,9 +7,9 @@ export function summarizeLabels({ labels }: Cluster): string {
   return escapeInvisibleCharacters(userLabels.map(([, value]) => value).join(' · '));
 }
 
-/** `team=shop, stage=test`. */
-export function formatLabels(labels: Readonly<Record<string, string>>, separator = ', '): string {
+/** `team=shop, stage=test`. A value that could pass for several labels is quoted. */
+export function formatLabels(labels: Readonly<Record<string, string>>): string {
   return Object.entries(labels)
-    .map((pair) => pair.join('='))
-    .join(separator);
+    .map(([name, value]) => `${name}=${/[,=]/.test(value) ? JSON.stringify(value) : value}`)
+    .join(', ');
 }

@@ -1,6 +1,6 @@
-import { ApiProblem } from '@etcd-kloset/client';
 import { Alert, Button, Group, Text } from '@mantine/core';
 import { isRefusal } from '../api/client.ts';
+import { describeError } from './api-messages.ts';
 import { InlineCode } from './inline-code.tsx';
 
 interface ErrorAlertProps {
@@ -9,7 +9,7 @@ interface ErrorAlertProps {
   readonly onRetry?: () => unknown;
 }
 
-/** Shows an error with the API's advice. */
+/** Shows an error with its advice. */
 export function ErrorAlert({ error, onRetry }: ErrorAlertProps) {
   const { detail, advice } = describeError(error);
   return (
@@ -26,16 +26,4 @@ export function ErrorAlert({ error, onRetry }: ErrorAlertProps) {
       )}
     </Alert>
   );
-}
-
-export function describeError(error: unknown): { readonly detail: string; readonly advice?: string } {
-  if (error instanceof ApiProblem) return { detail: error.message, advice: error.advice };
-  // Replace the message of a failed `fetch`, because each browser words it differently and none of the wordings helps the user.
-  if (error instanceof TypeError && /fetch|network|load failed/i.test(error.message)) {
-    return {
-      detail: 'The API is not responding.',
-      advice: 'Check your network connection and that the service is running.',
-    };
-  }
-  return { detail: error instanceof Error ? error.message : String(error) };
 }

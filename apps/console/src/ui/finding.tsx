@@ -1,4 +1,5 @@
 import { type ReactNode } from 'react';
+import { withoutApiAdvice } from './api-messages.ts';
 import { asSentence } from './format.ts';
 import { InlineCode } from './inline-code.tsx';
 import { Status, type Tone, TONE_COLORS } from './status.tsx';
@@ -44,7 +45,7 @@ export function Finding({
       {advice !== undefined && (
         <div className={isNextStep ? undefined : 'dim'}>
           {isNextStep && <strong>Next step: </strong>}
-          <InlineCode text={advice} />
+          <InlineCode text={withoutApiAdvice(advice)} />
           {command}
         </div>
       )}

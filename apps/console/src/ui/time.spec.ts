@@ -16,7 +16,14 @@ describe('times in the console', () => {
   });
 
   it('are rejected if they are incomplete or impossible', () => {
-    for (const text of ['', ' 00:00', '2026-12-21', '2026-13-01 10:00', 'ten minutes ago'])
+    for (const text of [
+      '',
+      ' 00:00',
+      '2026-12-21',
+      '2026-13-01 10:00',
+      '2026-02-30 10:00',
+      'ten minutes ago',
+    ])
       expect(parseTime(text)).toBeUndefined();
   });
 });

@@ -92,6 +92,8 @@ const DATE_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC
 export function parseTime(text: string, now = Date.now()): string | undefined {
   const ageSeconds = text.trim().endsWith(' ago') ? parseDuration(text.trim().slice(0, -4)) : undefined;
   const [, date, timeOfDay, utcSuffix, offset] = DATE_TIME.exec(text.trim()) ?? [];
+  // `Date.parse` would turn February 30 into a day in March.
+  if (date !== undefined && new Date(date).getUTCDate() !== Number(date.slice(8))) return undefined;
   const zone = offset ?? (utcSuffix !== undefined || usesUtc() ? 'Z' : '');
   const time = new Date(
     ageSeconds === undefined ? Date.parse(`${date}T${timeOfDay}${zone}`) : now - ageSeconds * 1000,

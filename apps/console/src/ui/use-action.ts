@@ -1,7 +1,8 @@
 import { notifications } from '@mantine/notifications';
 import { useMutation } from '@tanstack/react-query';
+import { type ReactNode } from 'react';
 import { queries } from '../api/client.ts';
-import { describeError } from './error-alert.tsx';
+import { describeError } from './api-messages.ts';
 
 /**
  * Wraps a request that a button triggers. It shows a notification with the result, and refetches the page's queries.
@@ -10,7 +11,7 @@ import { describeError } from './error-alert.tsx';
  */
 export function useMutationWithNotification<Result, Input = void>(
   sendRequest: (input: Input) => Promise<Result>,
-  describe: (result: Result) => string,
+  describe: (result: Result) => ReactNode,
 ) {
   return useMutation({
     mutationFn: sendRequest,

@@ -178,6 +178,7 @@ async function createStoreKeysAndConfig(
           endpoints: listEndpoints(ports[name]!),
           labels,
           rpo,
+          fullEvery: '1d',
           ...(deletedNamespace !== undefined && { follow: '10s' }),
           schedule: { cron: `${MINUTE} * * * *`, ...(paused && { paused }) },
         },

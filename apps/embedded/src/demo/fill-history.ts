@@ -105,6 +105,7 @@ export async function simulateBackupHistory(
               cluster: name,
               labels,
               connection,
+              fullEveryMs: config.clusters[name]!.fullEverySeconds! * 1000,
               now: simulatedClock,
             });
             const baseSnapshot = await readSummary(clusterByName(store, ring, name), id);
@@ -155,7 +156,7 @@ export async function simulateBackupHistory(
   }
 }
 
-type Backup = Pick<SnapshotSummary, 'time' | 'bytes'>;
+type Backup = Pick<SnapshotSummary, 'time' | 'stream'>;
 
 async function measureDailySizes(storage: Storage, backups: readonly Backup[]): Promise<DailySizes[]> {
   const objects: ObjectInfo[] = [];
@@ -167,7 +168,7 @@ async function measureDailySizes(storage: Storage, backups: readonly Backup[]): 
       day,
       snapshots: backupsSoFar.length,
       objects: objectsSoFar.length,
-      streamed: backupsSoFar.reduce((sum, { bytes }) => sum + bytes.stream, 0),
+      streamed: backupsSoFar.reduce((sum, { stream }) => sum + stream.bytes, 0),
       kept: objectsSoFar.reduce((sum, { size }) => sum + size, 0),
     };
   });

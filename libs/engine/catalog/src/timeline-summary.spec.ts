@@ -47,10 +47,40 @@ it('a range ends with its last write or its last snapshot, and is verified until
   const findRange = (verifiedUpTo?: number, of = stored) => summarize([of], 0, 60, verifiedUpTo).ranges[0]!;
   expect(findRange()).toEqual({ timeline: 3, from: 10, to: 13, begins: time(0), ends: time(30) });
   expect([11, 13].map((revision) => findRange(revision).verifiedUntil)).toEqual([time(15), time(30)]);
-  expect(findRange(1, timeline([snapshot(0, 0), snapshot(0, 40)]))).toMatchObject({
-    ends: time(40),
-    verifiedUntil: time(40),
-  });
+});
+
+it.each([
+  [
+    'no change log',
+    [],
+    [
+      [0, 0],
+      [100, 100],
+    ],
+  ],
+  [
+    'a change log that ends early',
+    [segment(10, [10])],
+    [
+      [0, 10],
+      [100, 100],
+    ],
+  ],
+  ['a change log that continues', [segment(10, [10, 20]), segment(12, [130])], [[0, 130]]],
+  [
+    'writes that were received late',
+    [segment(10, [10]), segment(11, [60], { writeTimes: '', notBefore: +at(20) }), segment(12, [130])],
+    [
+      [0, 20],
+      [60, 130],
+    ],
+  ],
+])('with %s, a chart covers only the times that can be restored', (_, segments, expected) => {
+  // The second snapshot holds every revision since the first.
+  const stored = timeline([snapshot(10, 0), snapshot(12, 100, { compactRevision: 0 })], segments);
+  expect(summarize([stored]).ranges.map(({ begins, ends }) => [begins, ends])).toEqual(
+    expected.map((seconds) => seconds.map(time)),
+  );
 });
 
 it('a chart has the gaps of a change log and the rollbacks, as far as they end after its start', () => {

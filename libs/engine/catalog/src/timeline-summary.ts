@@ -8,6 +8,7 @@ import {
 import { formatShellCommand } from '@etcd-kloset/snapshot-io';
 import { isImportedFileTimeline } from './current-timeline.ts';
 import { type RestorePointCatalog, type RestorePoints } from './restore-point-catalog.ts';
+import { listCoveredPeriods } from './covered-periods.ts';
 import { getRangeEndTime } from './restore-ranges.ts';
 import { createWriteTimeLookup } from './write-time.ts';
 
@@ -21,7 +22,7 @@ export interface TimelineSummary {
   readonly bucketSeconds: number;
   /** Only the buckets that have activity, oldest first. */
   readonly activity: { time: string; writes: number; deletions: number; routineDeletions: number }[];
-  /** The periods in which every revision can be restored. */
+  /** The periods in which every time can be restored. Without a change log, that is only the time of each snapshot. */
   readonly ranges: (Period & {
     timeline: number;
     from: number;
@@ -67,9 +68,7 @@ export function summarizeTimeline(
         0,
       ),
     })),
-    ranges: ranges
-      .filter((range) => endsInChartedPeriod({ ends: getRangeEndTime(range) }))
-      .map(toRangeSummary),
+    ranges: ranges.flatMap(toRangeSummaries).filter(endsInChartedPeriod),
     gaps: ranges
       .flatMap((range, index) => findGapBefore(range, ranges[index - 1]))
       .filter(endsInChartedPeriod),
@@ -85,21 +84,23 @@ export function summarizeTimeline(
   };
 }
 
-function toRangeSummary(range: RestorePoints): TimelineSummary['ranges'][number] {
-  const { timeline, from, to, verifiedUpTo, snapshots } = range;
+function toRangeSummaries(range: RestorePoints): TimelineSummary['ranges'] {
+  const { timeline, verifiedUpTo, snapshots } = range;
   const verifiedSnapshot = snapshots.findLast(({ revision }) => Math.max(1, revision) === verifiedUpTo);
   const verifiedRevisionWriteTime =
     verifiedUpTo === undefined ? undefined : createWriteTimeLookup(timeline)(verifiedUpTo);
-  // A snapshot of an idle cluster is later than the last write.
-  const endTime = [getRangeEndTime(range), snapshots.at(-1)!.time].sort().at(-1)!;
-  return {
+  const verifiedUntil = verifiedSnapshot?.time ?? verifiedRevisionWriteTime?.time.toISOString();
+  return listCoveredPeriods(range).map(({ from, to, beginsMs, endsMs }) => ({
     timeline: timeline.number,
     from,
     to,
-    begins: snapshots[0]!.time,
-    ends: endTime,
-    verifiedUntil: verifiedSnapshot?.time ?? verifiedRevisionWriteTime?.time.toISOString(),
-  };
+    begins: new Date(beginsMs).toISOString(),
+    ends: new Date(endsMs).toISOString(),
+    verifiedUntil:
+      verifiedUntil !== undefined && Date.parse(verifiedUntil) >= beginsMs
+        ? new Date(Math.min(endsMs, Date.parse(verifiedUntil))).toISOString()
+        : undefined,
+  }));
 }
 
 /** Without continuous backup, the time between two snapshots is not a gap: nothing was expected to cover it. */

@@ -7,6 +7,9 @@ const seconds = z.number().nonnegative();
 const rpoTimesSchema = z.object({
   metSeconds: seconds,
   missedSeconds: seconds,
+  suspendedSeconds: seconds.describe(
+    'The time in which the cluster was suspended, and then waited for its next backup for at most one RPO.',
+  ),
   unknownSeconds: seconds.describe(
     'The time to which no stored RPO applies, or without evidence of the snapshots.',
   ),
@@ -23,7 +26,9 @@ export const clusterAuditSchema = z.object({
     metPercent: z
       .number()
       .nullable()
-      .describe('The share of the counted time, rounded down. Null if all of that time is unknown.'),
+      .describe(
+        'The share of the time in which the RPO was either met or missed, rounded down. Null if there is no such time.',
+      ),
     objectivesSeconds: z.array(seconds).describe('The RPOs that applied during the period.'),
   }),
   longestGap: z
@@ -48,7 +53,11 @@ export const clusterAuditSchema = z.object({
     failedExtensions: z.int(),
   }),
   days: z.array(
-    rpoTimesSchema.extend({ day: z.iso.date(), rpo: z.enum(['met', 'missed', 'unknown']), backups: z.int() }),
+    rpoTimesSchema.extend({
+      day: z.iso.date(),
+      rpo: z.enum(['met', 'missed', 'suspended', 'unknown']),
+      backups: z.int(),
+    }),
   ),
   testRestores: z.array(
     z.object({

@@ -27,7 +27,7 @@ export function formatAuditAsCsv(audit: ClusterAudit): string[] {
 function* listRows(audit: ClusterAudit): Generator<Row> {
   const { rpo, longestGap, locks } = audit;
   const period = { start: audit.countedFrom, end: audit.to };
-  const results = ['met', 'missed', 'unknown'] as const;
+  const results = ['met', 'missed', 'suspended', 'unknown'] as const;
   const rpoText = rpo.objectivesSeconds.map((seconds) => `RPO ${seconds} s`).join(', ');
   for (const result of results)
     yield { type: 'rpo', ...period, result, seconds: rpo[`${result}Seconds`], detail: rpoText };

@@ -116,7 +116,7 @@ describe('the audit report', () => {
     };
     await appendJournalEntry(writer, { name: 'evidence', schema: z.unknown() }, forged);
     expect(await readAudit()).toMatchObject({
-      rpo: { metSeconds: 4 * HOUR, unknownSeconds: 6 * HOUR, missedSeconds: 14 * HOUR },
+      rpo: { metSeconds: 4 * HOUR, unknownSeconds: 6 * HOUR, missedSeconds: 14 * HOUR, metPercent: 22.22 },
       longestGap: { seconds: 22 * HOUR, isExact: false },
       unreadable: 1,
     });
@@ -124,7 +124,14 @@ describe('the audit report', () => {
 
   it.each([
     [1, { countedFrom: atHour(1).toISOString(), rpo: { metPercent: 100 }, days: [{ rpo: 'met' }] }],
-    [6, { countedFrom: atHour(0).toISOString(), rpo: { metPercent: 75 }, days: [{ rpo: 'missed' }] }],
+    [
+      6,
+      {
+        countedFrom: atHour(0).toISOString(),
+        rpo: { metSeconds: 18 * HOUR, missedSeconds: 4 * HOUR, metPercent: 81.81 },
+        days: [{ rpo: 'missed' }],
+      },
+    ],
   ])(
     'counts a new cluster from its first backup after %d hours only if that was on time',
     async (first, expected) => {
@@ -169,6 +176,37 @@ describe('the audit report', () => {
       ],
     });
   });
+
+  it.each([
+    [
+      13,
+      { metSeconds: 15 * HOUR, suspendedSeconds: 9 * HOUR, missedSeconds: 0, metPercent: 100 },
+      'suspended',
+    ],
+    [
+      15,
+      { metSeconds: 13 * HOUR, suspendedSeconds: 10 * HOUR, missedSeconds: HOUR, metPercent: 92.85 },
+      'missed',
+    ],
+  ])(
+    'allows one RPO after a suspension from 4 to 12 o’clock, with the next backup at %d',
+    async (next, rpo, day) => {
+      const { cluster, clock, backUp, setRpo, readAudit } = await createCluster();
+      for (const hour of [0, 2, 3]) await backUp(hour);
+      clock.now = atHour(4);
+      await recordPolicy(
+        cluster,
+        { ...DEFAULT_POLICY, managedBy: 'setup', suspended: true },
+        { actor: 'ann', isDelegated: true },
+      );
+      clock.now = atHour(12);
+      await setRpo(2);
+      for (let hour = next; hour < 24; hour++) await backUp(hour);
+      const audit = await readAudit();
+      expect(audit).toMatchObject({ rpo: { ...rpo, unknownSeconds: 0 }, days: [{ rpo: day }] });
+      expect(formatAuditAsCsv(audit).join()).toContain(`,suspended,${rpo.suspendedSeconds},`);
+    },
+  );
 
   it('counts locks only until the time that an extension confirmed', async () => {
     const { clock, cluster, readAudit } = await createCluster();

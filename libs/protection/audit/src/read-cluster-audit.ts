@@ -89,7 +89,13 @@ export async function readClusterAudit(
     const startMs = Math.max(findEarliest(times), +now - JOURNAL_RETENTION_MS, period.start);
     return startMs < period.end ? toTimestamp(startMs) : null;
   };
-  const rpoEvidence = { snapshots, rpoPeriods: listRpoPeriods(history), knownSinceMs, retiredAtMs };
+  const rpoEvidence = {
+    snapshots,
+    rpoPeriods: listRpoPeriods(history),
+    suspensions: listSuspensions(history),
+    knownSinceMs,
+    retiredAtMs,
+  };
   const counted = findCountedPeriod(rpoEvidence, period);
   return {
     cluster: name,
@@ -161,6 +167,15 @@ function listRpoPeriods(history: StoredPolicy['history']): (Period & { readonly 
           end: history[index + 1]?.time.getTime() ?? Infinity,
           rpoMs: Math.round(policy.rpoMs),
         },
+  );
+}
+
+/** An RPO in the owner's policy overrules a suspension. */
+function listSuspensions(history: StoredPolicy['history']): Period[] {
+  return history.flatMap(({ time, policy }, index) =>
+    policy?.suspended === true && policy.rpoMs === undefined
+      ? { start: +time, end: history[index + 1]?.time.getTime() ?? Infinity }
+      : [],
   );
 }
 

@@ -1,6 +1,7 @@
 /*
  * Works out when a cluster met its RPO. The RPO was met while a known backup was young enough, and missed while no such
- * backup can have existed. Everything else is unknown.
+ * backup can have existed. As for the open problems, no backup is expected during a suspension, or for one RPO after it.
+ * Everything else is unknown.
  */
 import { parseIdTime, type SnapshotFact } from '@etcd-kloset/kloset';
 import { type ClusterAudit } from './audit-schema.ts';
@@ -10,6 +11,7 @@ interface RpoEvidence {
   /** Oldest first. */
   readonly snapshots: readonly SnapshotFact[];
   readonly rpoPeriods: readonly (Period & { readonly rpoMs: number })[];
+  readonly suspensions: readonly Period[];
   /** The earliest time at which the store knew the cluster. */
   readonly knownSinceMs: number;
   /** No backup is expected after this time. It is Infinity for an active cluster. */
@@ -57,19 +59,26 @@ export function assessRpo(
       ),
     );
   const met = extendByRpo(backupTimes.map((time) => ({ start: time, end: time })));
-  const possiblyMet = [...met, ...extendByRpo(unrecorded)];
+  const suspensions = evidence.suspensions.map(endAtRetirement);
+  const metOrResuming = [...met, ...extendByRpo(suspensions.map(({ end }) => ({ start: end, end })))];
+  const notMissed = [...metOrResuming, ...extendByRpo(unrecorded)];
   const measure = (bounds: Period) => {
     const metMs = measureWithin(met, bounds);
-    const missedMs = measureWithin(rpoPeriods, bounds) - measureWithin(possiblyMet, bounds);
-    const unknownMs = bounds.end - bounds.start - metMs - missedMs;
-    return { metSeconds: metMs / 1000, missedSeconds: missedMs / 1000, unknownSeconds: unknownMs / 1000 };
+    const missedMs = measureWithin(rpoPeriods, bounds) - measureWithin(notMissed, bounds);
+    const suspendedMs = measureWithin([...suspensions, ...metOrResuming], bounds) - metMs;
+    const unknownMs = bounds.end - bounds.start - metMs - missedMs - suspendedMs;
+    return {
+      metSeconds: metMs / 1000,
+      missedSeconds: missedMs / 1000,
+      suspendedSeconds: suspendedMs / 1000,
+      unknownSeconds: unknownMs / 1000,
+    };
   };
   const applied = rpoPeriods.filter((rpoPeriod) => measureWithin([rpoPeriod], period) > 0);
   const total = measure(period);
+  const assessedMs = Math.round(1000 * (total.metSeconds + total.missedSeconds));
   const metPercent =
-    total.metSeconds + total.missedSeconds === 0
-      ? null
-      : Math.floor((10_000 * measureWithin(met, period)) / (period.end - period.start)) / 100;
+    assessedMs === 0 ? null : Math.floor((10_000 * measureWithin(met, period)) / assessedMs) / 100;
   return {
     rpo: { ...total, metPercent, objectivesSeconds: [...new Set(applied.map(({ rpoMs }) => rpoMs / 1000))] },
     longestGap: findLongestGap([knownSinceMs, ...backupTimes], unrecorded, endAtRetirement(period)),
@@ -77,7 +86,8 @@ export function assessRpo(
       const times = measure(day);
       return {
         day: toTimestamp(day.start).slice(0, 10),
-        rpo: times.missedSeconds > 0 ? 'missed' : times.unknownSeconds > 0 ? 'unknown' : 'met',
+        rpo:
+          (['missed', 'unknown', 'suspended'] as const).find((each) => times[`${each}Seconds`] > 0) ?? 'met',
         ...times,
         backups: backupTimes.filter((time) => time >= day.start && time < day.end).length,
       };

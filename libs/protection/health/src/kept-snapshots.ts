@@ -53,7 +53,7 @@ export async function readKeptSnapshots(cluster: Cluster): Promise<KeptSnapshots
     newerKeyIds: unreadable.flatMap(({ id, error }) => (needsNewerKey(error) ? id : [])),
     forgottenIds: listing.snapshots.filter((id) => !keptIds.has(id)).join(),
     lastArrivalMs: ids.reduce((latestMs, id) => Math.max(latestMs, +listing.arrivals.get(id)!), 0),
-    streamedBytes: snapshots.reduce((sum, { summary }) => sum + summary.bytes.stream, 0),
+    streamedBytes: snapshots.reduce((sum, { summary }) => sum + summary.stream.bytes, 0),
   };
 }
 
@@ -69,7 +69,7 @@ export function addKeptSnapshot(
     ids: [...kept.ids, summary.id],
     newest: new Map(newest.slice(-NEWEST_COUNT).map((each) => [each.id, each])),
     lastArrivalMs: Math.max(kept.lastArrivalMs, +arrivedAt),
-    streamedBytes: kept.streamedBytes + summary.bytes.stream,
+    streamedBytes: kept.streamedBytes + summary.stream.bytes,
   };
 }
 

@@ -1885,6 +1885,7 @@ export interface components {
       | components['schemas']['EventTicketIssuedOutput']
       | components['schemas']['EventSnapshotDownloadedOutput']
       | components['schemas']['EventRestoreStartedOutput']
+      | components['schemas']['EventIncidentConfirmedOutput']
       | components['schemas']['EventStoreUnreachableOutput']
       | components['schemas']['EventStoreReachableOutput']
       | components['schemas']['EventStoreFullOutput']
@@ -2043,7 +2044,9 @@ export interface components {
         metSeconds: number;
         missedSeconds: number;
         /** @enum {string} */
-        rpo: 'met' | 'missed' | 'unknown';
+        rpo: 'met' | 'missed' | 'suspended' | 'unknown';
+        /** @description The time in which the cluster was suspended, and then waited for its next backup for at most one RPO. */
+        suspendedSeconds: number;
         /** @description The time to which no stored RPO applies, or without evidence of the snapshots. */
         unknownSeconds: number;
       }[];
@@ -2080,12 +2083,14 @@ export interface components {
         to: string;
       } | null;
       rpo: {
-        /** @description The share of the counted time, rounded down. Null if all of that time is unknown. */
+        /** @description The share of the time in which the RPO was either met or missed, rounded down. Null if there is no such time. */
         metPercent: number | null;
         metSeconds: number;
         missedSeconds: number;
         /** @description The RPOs that applied during the period. */
         objectivesSeconds: number[];
+        /** @description The time in which the cluster was suspended, and then waited for its next backup for at most one RPO. */
+        suspendedSeconds: number;
         /** @description The time to which no stored RPO applies, or without evidence of the snapshots. */
         unknownSeconds: number;
       };
@@ -2748,6 +2753,7 @@ export interface components {
           | 'ticket.issued'
           | 'snapshot.downloaded'
           | 'restore.started'
+          | 'incident.confirmed'
           | 'store.unreachable'
           | 'store.reachable'
           | 'store.full'
@@ -3634,6 +3640,11 @@ export interface components {
     };
     EventClusterChanged: {
       data: {
+        /**
+         * @description Set if the change stops or continues the backups.
+         * @enum {string}
+         */
+        change?: 'suspended' | 'resumed' | 'schedule-paused' | 'schedule-resumed';
         cluster: string;
         /** @description The labels of the cluster. */
         clusterLabels?: {
@@ -3660,6 +3671,11 @@ export interface components {
     };
     EventClusterChangedOutput: {
       data: {
+        /**
+         * @description Set if the change stops or continues the backups.
+         * @enum {string}
+         */
+        change?: 'suspended' | 'resumed' | 'schedule-paused' | 'schedule-resumed';
         cluster: string;
         /** @description The labels of the cluster. */
         clusterLabels?: {
@@ -4572,6 +4588,67 @@ export interface components {
        * @enum {string}
        */
       type: 'drill.passed';
+    };
+    EventIncidentConfirmed: {
+      data: {
+        cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
+        code: string;
+        incident: string;
+        requestedBy: string;
+        store: string;
+        title: string;
+      };
+      /** @constant */
+      datacontenttype: 'application/json';
+      /** @description Stays the same if the event is delivered again. */
+      id: string;
+      source: string;
+      /** @constant */
+      specversion: '1.0';
+      /** @description The cluster that the event concerns, or else the store. */
+      subject: string;
+      /** @description A human-readable summary in one sentence. */
+      summary?: string;
+      time: string;
+      traceparent?: string;
+      /** @constant */
+      type: 'incident.confirmed';
+    };
+    EventIncidentConfirmedOutput: {
+      data: {
+        cluster: string;
+        /** @description The labels of the cluster. */
+        clusterLabels?: {
+          [key: string]: string;
+        };
+        code: string;
+        incident: string;
+        requestedBy: string;
+        store: string;
+        title: string;
+      };
+      /** @constant */
+      datacontenttype: 'application/json';
+      /** @description Stays the same if the event is delivered again. */
+      id: string;
+      source: string;
+      /** @constant */
+      specversion: '1.0';
+      /** @description The cluster that the event concerns, or else the store. */
+      subject: string;
+      /** @description A human-readable summary in one sentence. */
+      summary?: string;
+      time: string;
+      traceparent?: string;
+      /**
+       * @description discriminator enum property added by openapi-typescript
+       * @enum {string}
+       */
+      type: 'incident.confirmed';
     };
     EventProblemOpened: {
       data: {
@@ -7172,7 +7249,7 @@ export interface components {
       field?: string;
       message: string;
       /**
-       * @description With `error` a backup would fail. With `warning` it would be stored, but not fully verified, or continuous backup would fail.
+       * @description With `error` a backup would fail. With `warning` it would be stored, but not fully verified, or continuous backup or one of the endpoints would fail.
        * @enum {string}
        */
       severity: 'error' | 'warning';
@@ -7690,6 +7767,11 @@ export interface components {
        * @example 2026-11-24T19:31:45.123Z
        */
       endsAt?: string;
+      /**
+       * @description Set if the configuration has a join key.
+       * @constant
+       */
+      hasJoinKey?: true;
       key: {
         /** @description The label selector for the clusters that the caller may see. */
         clusters?: {
@@ -7735,7 +7817,9 @@ export interface components {
       bytes: {
         /** @description The bytes that the snapshot added to the store. */
         added: number;
-        /** @description The size of the snapshot stream from etcd. */
+        /** @description The size of the database. */
+        database: number;
+        /** @description The bytes that were read from etcd. For an incremental snapshot, these are only the changes. */
         stream: number;
       };
       /**
@@ -7810,7 +7894,9 @@ export interface components {
       bytes: {
         /** @description The bytes that the snapshot added to the store. */
         added: number;
-        /** @description The size of the snapshot stream from etcd. */
+        /** @description The size of the database. */
+        database: number;
+        /** @description The bytes that were read from etcd. For an incremental snapshot, these are only the changes. */
         stream: number;
       };
       chunks: {
@@ -7876,6 +7962,8 @@ export interface components {
        * @example 20261124t193145123z-9f86d081
        */
       insteadOf?: string;
+      /** @description The backup job, if the services took the snapshot. */
+      job?: string;
       kubernetes?: {
         encrypted: {
           key: string;
@@ -8018,7 +8106,7 @@ export interface components {
       kept: number;
       objects: number;
       snapshots: number;
-      /** @description The total size of the snapshot streams from etcd. */
+      /** @description The total size of the databases in all snapshots. */
       streamed: number;
     };
     StoreGrowth: {
@@ -8104,7 +8192,7 @@ export interface components {
       kept: number;
       objects: number;
       snapshots: number;
-      /** @description The total size of the snapshot streams from etcd. */
+      /** @description The total size of the databases in all snapshots. */
       streamed: number;
     };
     TemporaryKey: {
@@ -8288,7 +8376,7 @@ export interface components {
       /** @description The periods in which the change log was interrupted. */
       gaps: components['schemas']['Gap'][];
       massDeletions: components['schemas']['MassDeletion'][];
-      /** @description The periods in which every revision can be restored. */
+      /** @description The periods in which every time can be restored. Without a change log, each is only the time of a snapshot. */
       ranges: components['schemas']['CoveredPeriod'][];
       /** @description When a new timeline got its first snapshot. */
       rollbacks: components['schemas']['Rollback'][];
@@ -8413,6 +8501,7 @@ export interface components {
         | 'ticket.issued'
         | 'snapshot.downloaded'
         | 'restore.started'
+        | 'incident.confirmed'
         | 'store.unreachable'
         | 'store.reachable'
         | 'store.full'
@@ -8833,6 +8922,8 @@ export interface operations {
         store?: string;
         /** @description The last day. Default: today. */
         to?: string;
+        /** @description Lists only the access of users whose name contains this text, in any case. */
+        user?: string;
       };
       header?: never;
       path?: never;
@@ -12673,6 +12764,7 @@ export interface operations {
           | 'ticket.issued'
           | 'snapshot.downloaded'
           | 'restore.started'
+          | 'incident.confirmed'
           | 'store.unreachable'
           | 'store.reachable'
           | 'store.full'

@@ -54,6 +54,13 @@ export const exportAuditReport = defineRoute({
   summary: 'Get the audit report of a period as CSV',
   description:
     'If a store fails after the first cluster was sent, the connection is closed before the end of the response.',
-  query: z.strictObject(reportQuery),
+  query: z.strictObject({
+    ...reportQuery,
+    user: z
+      .string()
+      .max(200)
+      .optional()
+      .meta({ description: 'Lists only the access of users whose name contains this text, in any case.' }),
+  }),
   answers: { 200: { description: 'A row for each fact.', type: 'text/csv' } },
 });

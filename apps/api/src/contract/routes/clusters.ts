@@ -259,7 +259,7 @@ const probeSchema = z
       .extend({
         severity: z.enum(['error', 'warning']).meta({
           description:
-            'With `error` a backup would fail. With `warning` it would be stored, but not fully verified, or continuous backup would fail.',
+            'With `error` a backup would fail. With `warning` it would be stored, but not fully verified, or continuous backup or one of the endpoints would fail.',
         }),
         field: z.string().optional().meta({ description: 'The field to correct, such as `credentials.ca`.' }),
       })

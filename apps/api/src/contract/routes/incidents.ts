@@ -162,7 +162,10 @@ const timelineSchema = z
           })
           .meta({ id: 'CoveredPeriod' }),
       )
-      .meta({ description: 'The periods in which every revision can be restored.' }),
+      .meta({
+        description:
+          'The periods in which every time can be restored. Without a change log, each is only the time of a snapshot.',
+      }),
     gaps: z
       .array(z.object(period).meta({ id: 'Gap' }))
       .meta({ description: 'The periods in which the change log was interrupted.' }),

@@ -17,6 +17,7 @@ const sessionSchema = z
     signsOrders: z.literal(true).optional().meta({
       description: 'Set if the API has the signing key, which pins and releases of restore points need.',
     }),
+    hasJoinKey: z.literal(true).optional().meta({ description: 'Set if the configuration has a join key.' }),
   })
   .meta({ id: 'Session' });
 export type SessionView = z.infer<typeof sessionSchema>;

@@ -54,7 +54,11 @@ const sharedFields = {
   }),
   rows: z.object({ total: count, new: count }),
   bytes: z.object({
-    stream: bytes.meta({ description: 'The size of the snapshot stream from etcd.' }),
+    database: bytes.meta({ description: 'The size of the database.' }),
+    stream: bytes.meta({
+      description:
+        'The bytes that were read from etcd. For an incremental snapshot, these are only the changes.',
+    }),
     added: bytes.meta({ description: 'The bytes that the snapshot added to the store.' }),
   }),
   labels,
@@ -109,6 +113,7 @@ export const snapshotDetailSchema = z
     statusHash: count.meta({ description: 'The hash that `etcdutl snapshot status` prints, as a number.' }),
     chunks: z.object({ new: count, total: count }),
     durationMs: count,
+    job: z.string().optional().meta({ description: 'The backup job, if the services took the snapshot.' }),
     parent: z.string().optional(),
     basis: z.object({ full: z.string().optional() }).optional().meta({
       description: 'Present for an incremental snapshot. `full` is the last full snapshot before it.',

@@ -19,7 +19,7 @@ import { retentionRulesSchema } from './retention.ts';
 const storeSizesSchema = z
   .object({
     snapshots: count,
-    streamed: bytes.meta({ description: 'The total size of the snapshot streams from etcd.' }),
+    streamed: bytes.meta({ description: 'The total size of the databases in all snapshots.' }),
     kept: bytes.meta({ description: 'The total size of the stored objects.' }),
     objects: count,
     asOf: time.meta({ description: 'When the store was measured.' }),

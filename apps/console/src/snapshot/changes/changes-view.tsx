@@ -2,9 +2,9 @@ import { bodyOf } from '@etcd-kloset/client';
 import { Group, Button, Stack, Switch, Text, TextInput } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useState, useMemo, useDeferredValue } from 'react';
-import { Redirect } from 'wouter';
 import { api, queries } from '../../api/client.ts';
 import { useUrlFilters } from '../../ui/filters.tsx';
+import { Finding } from '../../ui/finding.tsx';
 import { formatCount } from '../../ui/format.ts';
 import { navigate } from '../../ui/hash-location.ts';
 import { canBeInManifest } from '../../ui/printable.ts';
@@ -63,11 +63,13 @@ export default function ChangesView({ cluster, store, choice: requestedToPoint }
     toPointQuery.data !== undefined &&
     isLaterRestorePoint(fromPointQuery.data, toPointQuery.data);
   const includesNoise = getUrlParameter('noise') === 'true';
-  const selectToPoint = (next: PointChoice): void =>
-    navigate(buildComparePagePath(clusterAndStore, explicitFromPoint, next));
-  // A start after the end would show deletions as creations. Move the end to the newest stored write instead.
-  if (isFromLaterThanTo && requestedToPoint.time !== 'now')
-    return <Redirect replace to={buildComparePagePath(clusterAndStore, explicitFromPoint, NEWEST_WRITE)} />;
+  const filters = {
+    search: getUrlParameter('search') || undefined,
+    noise: getUrlParameter('noise') || undefined,
+  };
+  const selectPoints = (from: PointChoice | undefined, to: PointChoice): void =>
+    navigate(buildComparePagePath(clusterAndStore, from, to, filters));
+  const selectToPoint = (next: PointChoice): void => selectPoints(explicitFromPoint, next);
   return (
     <Stack gap="md">
       <Group gap="lg" align="start">
@@ -76,7 +78,7 @@ export default function ChangesView({ cluster, store, choice: requestedToPoint }
             label="From"
             {...clusterAndStore}
             value={requestedFromPoint}
-            onChange={(next) => navigate(buildComparePagePath(clusterAndStore, next, requestedToPoint))}
+            onChange={(next) => selectPoints(next, requestedToPoint)}
           />
         )}
         <PointPicker label="To" {...clusterAndStore} value={requestedToPoint} onChange={selectToPoint} />
@@ -98,7 +100,18 @@ export default function ChangesView({ cluster, store, choice: requestedToPoint }
                   <Text size="sm" component="div">
                     Changes since <RestorePointSummary point={earlierPoint} />
                   </Text>
-                  {isFromLaterThanTo ? (
+                  {/* A start after the end would show deletions as creations. */}
+                  {isFromLaterThanTo && requestedToPoint.time !== 'now' ? (
+                    <Finding
+                      tone="warning"
+                      title="“To” is before “From”"
+                      message="Choose a later “To” or an earlier “From”."
+                    >
+                      <Button size="compact-sm" variant="default" onClick={() => selectToPoint(NEWEST_WRITE)}>
+                        Compare with the newest stored write
+                      </Button>
+                    </Finding>
+                  ) : isFromLaterThanTo ? (
                     <Empty title="No changes are stored after the “From” time">
                       Choose an earlier time, or reload the page.
                     </Empty>
@@ -153,7 +166,8 @@ function ComparisonResult({ comparison }: { readonly comparison: Comparison }) {
     staleTime: Infinity,
     enabled: canBrowse,
   });
-  const [search, setSearch] = useState('');
+  const filters = useUrlFilters();
+  const search = filters.get('search');
   const [selectedKeys, setSelectedKeys] = useState<ReadonlySet<string>>(new Set());
   const searchTerm = useDeferredValue(search.trim().toLowerCase());
   const groups = useMemo(
@@ -186,7 +200,7 @@ function ComparisonResult({ comparison }: { readonly comparison: Comparison }) {
                 aria-label="Search changes"
                 placeholder="Search by name, namespace or kind"
                 value={search}
-                onChange={(event) => setSearch(event.currentTarget.value)}
+                onChange={(event) => filters.set({ search: event.currentTarget.value })}
                 w={{ base: '100%', xs: 340 }}
               />
               <Text size="sm" role="status">
@@ -211,6 +225,7 @@ function ComparisonResult({ comparison }: { readonly comparison: Comparison }) {
             />
             <SelectionBar
               buttonLabel="Restore earlier state…"
+              replacesExisting
               sources={[{ point: from, keys: [...selectedKeys] }]}
               onClear={() => setSelectedKeys(new Set())}
             />

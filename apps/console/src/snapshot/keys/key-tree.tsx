@@ -2,7 +2,8 @@ import { Anchor, Checkbox, Loader, Text, Tree, type TreeNodeData, useTree } from
 import { type KeyboardEvent, useState } from 'react';
 import { Link } from 'wouter';
 import { buildClusterPath } from '../../ui/cluster-link.tsx';
-import { describeError, ErrorAlert } from '../../ui/error-alert.tsx';
+import { describeError } from '../../ui/api-messages.ts';
+import { ErrorAlert } from '../../ui/error-alert.tsx';
 import { formatBytes, formatCountWithNoun } from '../../ui/format.ts';
 import { canBeInManifest, type Key } from '../../ui/printable.ts';
 import { QueryResult, Empty } from '../../ui/query-result.tsx';

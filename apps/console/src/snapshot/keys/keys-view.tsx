@@ -23,7 +23,7 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
     getUrlParameter('key'),
     getUrlParameter('base64') === 'true',
   ];
-  const [search, setSearch] = useState(getUrlParameter('search'));
+  const search = getUrlParameter('search');
   const [debouncedSearch] = useDebouncedValue(search.trim(), 300);
   const [selectedKeys, setSelectedKeys] = useState<readonly string[]>([]);
   const isUnfiltered = prefix === '' && debouncedSearch === '';
@@ -51,7 +51,7 @@ export default function KeysView({ point }: { readonly point: RestorePoint }) {
           aria-label="Search keys"
           placeholder="Search by name, namespace or part of a key"
           value={search}
-          onChange={(event) => setSearch(event.currentTarget.value)}
+          onChange={(event) => setUrlParameters({ search: event.currentTarget.value })}
         />
         {prefix !== '' && (
           <Group gap="xs" mt="xs">

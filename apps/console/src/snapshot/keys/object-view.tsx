@@ -1,3 +1,4 @@
+import { ApiProblem } from '@etcd-kloset/client';
 import { Group, Alert, Button, NativeSelect, Stack, Switch, Text, Title } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
@@ -48,13 +49,17 @@ function KeyValueAndHistory({
   objectKey: key,
   withHistory = false,
 }: Omit<ObjectViewProps, 'onClose'>) {
-  const [showsHistory, setShowsHistory] = useState(withHistory);
-  const [selectedVersion, setSelectedVersion] = useState<KeyVersion>();
+  const [wantsHistory, setWantsHistory] = useState(withHistory);
+  const [chosenVersion, setChosenVersion] = useState<KeyVersion>();
   const [showsDiff, setShowsDiff] = useState(false);
   const [areSecretsRevealed, setSecretsRevealed] = useState(false);
   const [pointToRestore, setPointToRestore] = useState<RestorePoint>();
+  const { error: errorAtPoint } = useQuery(keyValueQuery(point, key, false));
+  const isMissing = errorAtPoint instanceof ApiProblem && errorAtPoint.code === 'look.no-such-key';
+  const showsHistory = wantsHistory || isMissing;
   const historyQuery = useQuery({ ...keyHistoryQuery(point, key), enabled: showsHistory });
   const versions = historyQuery.data?.items ?? [];
+  const selectedVersion = chosenVersion ?? versions.find(({ deleted }) => isMissing && deleted !== true);
   const shownPoint = toVersionRestorePoint(point, selectedVersion);
   const valueQuery = useQuery(keyValueQuery(shownPoint, key, areSecretsRevealed));
   const shownVersion =
@@ -75,13 +80,13 @@ function KeyValueAndHistory({
         {/* The user opens a diff to see an unwanted change, so the button then restores the version before that change. */}
         <Button
           variant="default"
-          disabled={key.base64}
+          disabled={key.base64 || valueQuery.data === undefined}
           onClick={() => setPointToRestore(isDiffVisible ? previousPoint : shownPoint)}
         >
           {isDiffVisible ? 'Restore the version before this change' : 'Restore this version'}
         </Button>
         {!showsHistory && (
-          <Button variant="default" onClick={() => setShowsHistory(true)}>
+          <Button variant="default" onClick={() => setWantsHistory(true)}>
             Version history
           </Button>
         )}
@@ -95,12 +100,15 @@ function KeyValueAndHistory({
             aria-label="Version"
             maw="100%"
             value={String(versions.indexOf(shownVersion!))}
-            onChange={(event) => setSelectedVersion(versions[Number(event.currentTarget.value)])}
-            data={versions.map((version, index) => ({
-              value: String(index),
-              label: formatVersion(version),
-              disabled: version.deleted === true,
-            }))}
+            onChange={(event) => setChosenVersion(versions[Number(event.currentTarget.value)])}
+            data={[
+              ...(shownVersion === undefined ? [{ value: '-1', label: 'At this restore point' }] : []),
+              ...versions.map((version, index) => ({
+                value: String(index),
+                label: formatVersion(version),
+                disabled: version.deleted === true,
+              })),
+            ]}
           />
         )}
         {previousVersion !== undefined && (
@@ -111,6 +119,11 @@ function KeyValueAndHistory({
           />
         )}
       </Group>
+      {isMissing && selectedVersion !== undefined && (
+        <Text size="sm">
+          This key does not exist at the restore point, so one of its stored versions is shown.
+        </Text>
+      )}
       {historyQuery.error !== null && (
         <ErrorAlert error={historyQuery.error} onRetry={historyQuery.refetch} />
       )}
@@ -153,6 +166,7 @@ function KeyValueAndHistory({
         <RestoreDialog
           sources={[{ point: pointToRestore, keys: [key.text] }]}
           withSecrets={areSecretsRevealed}
+          replacesExisting
           onClose={() => setPointToRestore(undefined)}
         />
       )}

@@ -11,7 +11,7 @@ import {
 
 export interface Sizes {
   readonly snapshots: number;
-  /** The total size of all snapshot streams, which is what storing each as a separate file would take. */
+  /** The total size of the databases in all snapshots, which is what storing each as a separate file would take. */
   readonly streamed: number;
   /** The total size of all objects in the store. */
   readonly kept: number;
@@ -51,7 +51,7 @@ export async function measureStoreSizes(
     return {
       cluster: name,
       snapshots: clusterSnapshots.length,
-      streamed: clusterSnapshots.reduce((sum, { summary }) => sum + summary.bytes.stream, 0),
+      streamed: clusterSnapshots.reduce((sum, { summary }) => sum + summary.stream.bytes, 0),
       ...(sizesByCluster.get(id) ?? { kept: 0, objects: 0 }),
     };
   });

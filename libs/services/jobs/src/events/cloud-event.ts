@@ -174,6 +174,7 @@ const idBuildersByType: IdBuilders = {
   'ticket.issued': undefined,
   'snapshot.downloaded': undefined,
   'restore.started': undefined,
+  'incident.confirmed': undefined,
   'store.unreachable': undefined,
   'store.reachable': undefined,
   'store.full': undefined,

@@ -161,7 +161,12 @@ export const eventSchemas = {
   }),
   'cluster.unreachable': z.object({ ...clusterFields, store: storeName, error: failure }),
   'cluster.registered': clusterChange,
-  'cluster.changed': clusterChange,
+  'cluster.changed': clusterChange.extend({
+    change: z
+      .enum(['suspended', 'resumed', 'schedule-paused', 'schedule-resumed'])
+      .optional()
+      .meta({ description: 'Set if the change stops or continues the backups.' }),
+  }),
   'cluster.removed': clusterChange,
   /** An expected verified backup has not arrived. The cluster will miss its RPO at `missedAt` (RFC 3339). */
   'cluster.due': z.object({
@@ -324,6 +329,15 @@ export const eventSchemas = {
     revision: z.number().optional(),
     requestedBy: z.string(),
     detail: z.string(),
+  }),
+  /** An audit event: a caller of the API confirmed that an incident was intended. `code` and `title` are its problem's. */
+  'incident.confirmed': z.object({
+    ...clusterFields,
+    store: storeName,
+    incident: z.string(),
+    code: z.string(),
+    title: z.string(),
+    requestedBy: z.string(),
   }),
   'store.unreachable': z.object({ store: storeName, error: failure }),
   'store.reachable': z.object({ store: storeName }),

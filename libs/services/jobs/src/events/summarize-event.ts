@@ -83,6 +83,7 @@ const SUMMARIES: { readonly [Type in EventType]: (data: EventData<Type>) => stri
   'ticket.issued': (d) =>
     `A download ticket for ${formatCluster(d)} was issued to ${d.requestedBy}${d.approvedBy === undefined ? '' : `, with the approval of ${d.approvedBy}`}.`,
   'snapshot.downloaded': (d) => `A snapshot of ${formatCluster(d)} was downloaded by ${d.requestedBy}.`,
+  'incident.confirmed': (d) => `An incident of ${formatCluster(d)} was confirmed by ${d.requestedBy}.`,
   'restore.started': (d) => `A restore of ${formatCluster(d)} was started by ${d.requestedBy}.`,
   'store.unreachable': (d) => `The ${formatStore(d)} is unreachable ${formatErrorCode(d)}.`,
   'store.reachable': (d) => `The ${formatStore(d)} is reachable again.`,

@@ -119,6 +119,13 @@ export const SAMPLES: { readonly [Type in EventType]: EventData<Type> } = {
     approvedBy: 'kubernetes-admin',
   },
   'snapshot.downloaded': { ...cluster, snapshot: RESULT.snapshot, requestedBy: 'shop' },
+  'incident.confirmed': {
+    ...cluster,
+    incident: 'deletion/2026-03-01T10:15/52',
+    code: 'etcd.mass-deletion',
+    title: 'Mass deletion',
+    requestedBy: 'ann',
+  },
   'restore.started': { ...cluster, requestedBy: 'ann@laptop', detail: 'recover: on cp1' },
   'store.unreachable': { store: 'main', error },
   'store.reachable': { store: 'main' },

@@ -5,7 +5,7 @@ import { orRedisError } from '../redis/redis-errors.ts';
 
 const sizes = z.object({
   snapshots: z.number(),
-  /** The total size in bytes of the snapshots as etcd streamed them. */
+  /** The total size in bytes of the databases in all snapshots. */
   streamed: z.number(),
   objects: z.number(),
   /** The total size in bytes of all objects in the store. */

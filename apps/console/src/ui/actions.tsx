@@ -5,8 +5,28 @@ import { api } from '../api/client.ts';
 export function useBackUp(cluster: string) {
   return useMutationWithNotification(
     () => bodyOf(api.POST('/v1/clusters/{cluster}/backups', { params: { path: { cluster } } })),
-    ({ joined: wasAlreadyQueued }) =>
-      wasAlreadyQueued ? 'A backup was already queued.' : 'The backup is queued.',
+    ({ joined: wasAlreadyQueued, job }) => (
+      <>
+        {wasAlreadyQueued ? 'A backup was already queued.' : 'The backup is queued.'}{' '}
+        {/* Notifications are rendered outside the router. */}
+        <a href={`#/jobs/${job.id}`} className="link">
+          Open its job
+        </a>
+      </>
+    ),
+  );
+}
+
+export function useSetSuspended(cluster: string) {
+  return useMutationWithNotification(
+    (isSuspended: boolean) =>
+      bodyOf(
+        api.PATCH('/v1/clusters/{cluster}', {
+          params: { path: { cluster } },
+          body: { suspended: isSuspended || null },
+        }),
+      ),
+    ({ suspended }) => (suspended === true ? 'The cluster is suspended.' : 'The cluster is resumed.'),
   );
 }
 
