@@ -103,6 +103,21 @@ await describeWith(requireEtcd(), 'the message about a mass deletion', (tools) =
     expect(await listDeletions()).toEqual([]);
   });
 
+  it('stays open while a deleted key with a live lease is skipped', async () => {
+    await put([...keysIn('/apisix/routes/', 40), ...keysIn('/app/', 80)]);
+    await client.put('/apisix/routes/registered', 'node', await client.grantLease(3600));
+    await follow();
+    await etcd.etcdctl(['del', '--prefix', '/apisix/']);
+    const { remedy } = (await listDeletions())[0]!;
+    expect(await runPrinted(remedy, 0, '--yes')).toMatchObject({
+      code: 5,
+      stderr: expect.stringContaining('add --with-leases') as string,
+    });
+    expect(await listDeletions()).toHaveLength(1);
+    expect(await runPrinted(remedy, 0, '--with-leases', '--yes')).toMatchObject({ code: 0 });
+    expect(await listDeletions()).toEqual([]);
+  });
+
   it('closes the problem without a follower, but only once one write-back has restored every key', async () => {
     await put([...keysIn('/apisix/routes/', 40), ...keysIn('/app/', 80)]);
     await follow();

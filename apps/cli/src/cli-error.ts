@@ -61,7 +61,7 @@ type CliErrorCode =
   | 'write-back.encryption'
   /** The target cluster does not appear to be the snapshot's cluster. */
   | 'write-back.other-cluster'
-  /** `latest` is the backup that an earlier write-back took, which is probably not the intended snapshot. */
+  /** `latest` is the backup that an earlier write-back of the same keys took, so it could undo that write-back. */
   | 'write-back.latest'
   /** The snapshot given in `--resume` does not belong to this write-back. */
   | 'write-back.not-begun'

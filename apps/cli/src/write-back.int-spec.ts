@@ -37,6 +37,7 @@ await describeWith(requireEtcd(), 'write-back', () => {
   let to: string[];
   let before: string;
   let many: string;
+  let mixedLease: bigint;
 
   beforeAll(async () => {
     folder = mkdtempSync(path.join(tmpdir(), 'cli-write-back-'));
@@ -50,7 +51,8 @@ await describeWith(requireEtcd(), 'write-back', () => {
     await etcd.put('-dash', 'then');
     await etcd.put('lock/me', 'then', await etcd.grantLease(4321));
     await etcd.put('mixed/config', 'then');
-    await etcd.put('mixed/lock', 'then', await etcd.grantLease(3600));
+    mixedLease = await etcd.grantLease(3600);
+    await etcd.put('mixed/lock', 'then', mixedLease);
     await fillEtcdWithKubeObjects(etcd, { scale: 0.001 });
     before = (await program.runAndParseJson<{ snapshot: string }>(['backup', ...to])).snapshot;
     await etcd.put('app/other', 'now');
@@ -127,13 +129,25 @@ await describeWith(requireEtcd(), 'write-back', () => {
       await program.runAndParseJson([...words.slice(1), '--yes']);
     }
     expect(await values()).toEqual(NOW);
-    const latest = await program.run(['write-back', 'latest', 'app', '--overwrite', '--yes', ...to]);
-    expect(latest).toMatchObject({
-      code: 1,
-      stderr: expect.stringMatching(
-        new RegExp(`Give a snapshot id: ${careful.backup!} with --resume \\S+ to continue`),
-      ) as string,
-    });
+  });
+
+  it('takes latest as the newest write after a write-back, and offers its source for the same keys', async () => {
+    const writeBack = (key: string) =>
+      program.run(['write-back', 'latest', key, '--overwrite', '--yes', ...to]);
+    for (const key of ['twice/a', 'twice/b']) await etcd.put(key, 'then');
+    await program.runAndParseJson(['backup', ...to]);
+    await etcd.put('twice/a', 'mistake');
+    expect(await writeBack('twice/a')).toMatchObject({ code: 0 });
+    for (let round = 0; round < 2; round++) {
+      const { code, stderr } = await writeBack('twice/a');
+      expect([code, stderr]).toEqual([1, expect.stringContaining('could undo that write-back')]);
+      const offeredWords = /^ +etcd-kloset (write-back .*)$/m.exec(stderr)![1]!.split(' ');
+      expect(await program.run(offeredWords)).toMatchObject({ code: 0 });
+    }
+    await etcd.delete('twice/b');
+    expect(await writeBack('twice/b')).toMatchObject({ code: 0 });
+    const { kvs } = await etcd.range('twice/', { rangeEnd: 'twice0' });
+    expect(kvs.map(({ value }) => String(value))).toEqual(['then', 'then']);
   });
 
   it('leaves --target-cluster out of the undo command, and keeps the other options', async () => {
@@ -189,6 +203,8 @@ await describeWith(requireEtcd(), 'write-back', () => {
       writes: [],
       skippedLeased: [{ key: 'lock/me' }],
     });
+    expect((await program.run([...words.with(2, 'mixed/'), '--yes'])).code).toBe(5);
+    await cluster.etcdctl(['lease', 'revoke', mixedLease.toString(16)]);
     expect((await program.run([...words.with(2, 'mixed/'), '--yes'])).code).toBe(0);
     expect((await program.run([...words, '--with-leases', '--make-permanent', '--yes'])).code).toBe(2);
     expect((await etcd.range('lock/me')).kvs).toEqual([]);

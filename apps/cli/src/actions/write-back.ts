@@ -50,6 +50,7 @@ import { buildEtcdConnectionSettings } from '../store/etcd-connection.ts';
 import { withSnapshotView } from '../store/with-snapshot-view.ts';
 import { UsageError } from '../usage-error.ts';
 import { closeRestoredDeletions } from '../write-back/close-restored-deletions.ts';
+import { findKeysWithLiveLeases } from '../write-back/find-keys-with-live-leases.ts';
 import { requireReadableSecrets } from '../write-back/require-readable-secrets.ts';
 import { requireSameCluster } from '../write-back/require-same-cluster.ts';
 import {
@@ -101,7 +102,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
     throw new UsageError('--with-leases and --make-permanent cannot be combined.');
   const connectionSettings = await buildEtcdConnectionSettings(invocation);
   return withSnapshotView(invocation, snapshotReference, async (snapshotView, readWithThaw, snapshot) => {
-    requireUsableSourceSnapshot(snapshot, invocation);
+    requireCompleteSnapshot(snapshot);
     limitYoungGeneration();
     const liveView = await viewCluster(connectionSettings, { signal });
     try {
@@ -117,6 +118,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         summary.id,
         report.note,
       );
+      refuseRepetitionFromLatest(summary, keySelectors, invocation);
       const backupAndLiveEntryPairs = await findSelectedKeysInBothViews(
         snapshotView,
         liveView,
@@ -174,13 +176,22 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
         kubernetesObjectWrites,
         endpoints: options.endpoints,
       };
+      const liveLeasePairs = await findKeysWithLiveLeases(
+        connectionSettings,
+        remainingWritePlan.skippedLeased,
+        signal,
+      );
+      if (liveLeasePairs.length > 0)
+        report.warn(
+          `the lease of ${formatCountWithNoun(liveLeasePairs.length, 'skipped key')} still exists, so its client may not know of the deletion. To restore such keys, add --with-leases`,
+        );
       const closeDeletions = async (outcomes?: ReadonlyMap<KeyPair, string>): Promise<void> => {
         if (options.dryRun === true || (options.targetCluster ?? summary.cluster) !== summary.cluster) return;
         const { revision } = snapshotView;
         const selectedPairs = backupAndLiveEntryPairs;
         await closeRestoredDeletions(
           snapshot,
-          { revision, selectedPairs, plan: remainingWritePlan, outcomes },
+          { revision, selectedPairs, plan: remainingWritePlan, liveLeasePairs, outcomes },
           report,
         );
       };
@@ -191,7 +202,7 @@ export const writeBack: Action<typeof writeBackOptions> = async (invocation) => 
           requireReadableSecrets(writeBackContext, options.encryptionConfig),
         );
       const isPlanComplete =
-        remainingWritePlan.changed.length === 0 &&
+        remainingWritePlan.changed.length + liveLeasePairs.length === 0 &&
         !hasSelectorOfOnlySkippedKeys(keySelectors, backupAndLiveEntryPairs, remainingWritePlan);
       if (options.dryRun === true || remainingWritePlan.writes.length === 0) {
         await closeDeletions();
@@ -294,22 +305,31 @@ function isNewestWrite({ arguments: [reference], options }: WriteBackInvocation)
 }
 
 /**
- * Rejects snapshots that may be read but must not be written back: an incomplete one, and a `latest` that is
- * the backup of an earlier write-back.
+ * A write-back's own backup becomes the latest snapshot, so the same command would undo the write-back the second time.
+ *
+ * @throws CliError `write-back.latest`
  */
-function requireUsableSourceSnapshot(snapshot: OpenedSnapshot, invocation: WriteBackInvocation): void {
+function refuseRepetitionFromLatest(
+  latest: SnapshotSummary,
+  keySelectors: readonly KeyChoice[],
+  invocation: WriteBackInvocation,
+): void {
+  const { of: snapshot, to, keys } = readBackupLabels(latest, invocation.options);
+  if (!isNewestWrite(invocation) || snapshot === undefined || keys !== digestKeySelection(keySelectors))
+    return;
+  throw new CliError(
+    'write-back.latest',
+    `the latest snapshot, ${latest.id}, has the state before an earlier write-back of these keys, so it could undo that write-back`,
+    {
+      advice: `To undo it, name snapshot ${latest.id}. To repeat it, name snapshot ${snapshot} with revision ${to}.`,
+      context: { snapshot: latest.id, ...offerPoint({ snapshot, revision: Number(to) }) },
+    },
+  );
+}
+
+/** An incomplete snapshot may be read, but must not be written back. */
+function requireCompleteSnapshot(snapshot: OpenedSnapshot): void {
   const { id } = snapshot.summary;
-  const sourceSnapshotId = readBackupLabels(snapshot.summary, invocation.options).of;
-  if (isNewestWrite(invocation) && sourceSnapshotId !== undefined) {
-    throw new CliError(
-      'write-back.latest',
-      `the latest snapshot, ${id}, is the backup that was taken before a write-back from ${sourceSnapshotId}`,
-      {
-        advice: `Give a snapshot id: ${sourceSnapshotId} with --resume ${id} to continue that write-back, or ${id} to undo it.`,
-        context: { snapshot: id },
-      },
-    );
-  }
   if (snapshot.loss === undefined) return;
   throw new KlosetStoreError(
     'snapshot.incomplete',

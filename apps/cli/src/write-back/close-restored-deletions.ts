@@ -9,6 +9,8 @@ interface FinishedWriteBack {
   readonly revision: number;
   readonly selectedPairs: readonly KeyPair[];
   readonly plan: WriteBackPlan;
+  /** The skipped keys whose lease still exists. */
+  readonly liveLeasePairs: readonly KeyPair[];
   readonly outcomes?: ReadonlyMap<KeyPair, string>;
 }
 
@@ -18,19 +20,21 @@ interface FinishedWriteBack {
  */
 export async function closeRestoredDeletions(
   { cluster, summary }: OpenedSnapshot,
-  { revision, selectedPairs, plan, outcomes }: FinishedWriteBack,
+  { revision, selectedPairs, plan, liveLeasePairs, outcomes }: FinishedWriteBack,
   report: Report,
 ): Promise<void> {
-  const differingPairs = new Set([...plan.writes, ...plan.left, ...plan.changed]);
+  const differingPairs = new Set([...plan.writes, ...plan.left, ...plan.changed, ...liveLeasePairs]);
   const deletedKeys = selectedPairs
     .filter(
       ({ backupEntry, liveEntry }) => backupEntry && backupEntry.createRevision !== liveEntry?.createRevision,
     )
     .map((pair) => ({
       key: Buffer.from(pair.latin1Key, 'latin1').toString(),
-      // A leased key is a lock or a registration, whose owner creates it again.
+      // A leased key is a lock or a registration, which its owner may have created again with another value.
       isRestored:
-        pair.backupEntry!.lease !== 0n || !differingPairs.has(pair) || outcomes?.get(pair) === 'written',
+        (pair.backupEntry!.lease !== 0n && pair.liveEntry !== undefined) ||
+        !differingPairs.has(pair) ||
+        outcomes?.get(pair) === 'written',
     }));
   if (!deletedKeys.some(({ isRestored }) => isRestored)) return;
   try {
