@@ -97,7 +97,7 @@ export class ChainManager {
       cause,
     } = this.break ??
       resumedRevisionsOrBreak ?? { reason: 'The store has no usable base snapshot of this cluster.' };
-    if (cause === 'rollback' || cause === 'compaction' || cause === 'omission')
+    if (cause === 'rollback' || cause === 'compaction' || cause === 'backlog' || cause === 'omission')
       onGap?.({ after: revisionBeforeBreak, reason });
     logNote?.(`${reason} Taking a full snapshot, and storing all changes after revision ${revision}`);
     // The watch starts at once, because etcd may compact new writes before the backup is finished.

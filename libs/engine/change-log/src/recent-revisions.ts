@@ -1,5 +1,5 @@
 /* Reads the last revisions of a history from etcd again, to find out whether etcd still has that history. */
-import { type EtcdClient, EtcdError, type WatchedRevision } from '@etcd-kloset/etcd';
+import { type EtcdClient, EtcdError, isTooFarBehindToWatch, type WatchedRevision } from '@etcd-kloset/etcd';
 import { type Checkpoint, compareCheckpoints, createCheckpoint } from '@etcd-kloset/kloset';
 import { type RevisionRow, type RevisionRows } from '@etcd-kloset/mvcc';
 import { type ChangeLogGap } from './compare-segments.ts';
@@ -66,7 +66,7 @@ export async function readRecentRevisions(
 /** Why a follower cannot continue a history. */
 export interface HistoryBreak extends ChangeLogGap {
   /** `unconfirmed` means that etcd is at the same revision, but has compacted the rows that could prove that it has the same data. */
-  readonly cause: 'rollback' | 'compaction' | 'unconfirmed' | 'omission' | 'new timeline';
+  readonly cause: 'rollback' | 'compaction' | 'backlog' | 'unconfirmed' | 'omission' | 'new timeline';
 }
 
 /**
@@ -87,6 +87,13 @@ export async function compareHistoryTailWithEtcd(
       after: tailEndRevision,
       cause: 'rollback',
       reason: `The cluster is at revision ${currentRevision}, but was already at revision ${tailEndRevision}: it has been restored, or has lost its data.`,
+    };
+  // The comparison needs a watch too. The backup that follows this break compares etcd with the store instead.
+  if (isTooFarBehindToWatch(tailEndRevision, currentRevision))
+    return {
+      after: tailEndRevision,
+      cause: 'backlog',
+      reason: `The follower is ${currentRevision - tailEndRevision} revisions behind, and catching up would stall etcd's writes.`,
     };
   const recentRevisions = await readRecentRevisions(client, tailEndRevision, signal);
   const { hasDiverged, sharedRevision: lastMatchingRevision } = compareCheckpoints(

@@ -1,4 +1,4 @@
-import { type EtcdClient } from '@etcd-kloset/etcd';
+import { type EtcdClient, isTooFarBehindToWatch } from '@etcd-kloset/etcd';
 import { findUserKey, KeyMap, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
 import { detectWatchGaps } from '@etcd-kloset/change-log';
 import { FullSnapshotNeeded } from './fallback-errors.ts';
@@ -6,11 +6,6 @@ import { type SpooledRows } from './spooled-rows.ts';
 
 /** The maximum number of changed keys in an incremental snapshot. Beyond it, a full snapshot is just as fast. */
 const MAX_KEYS = 1_000_000;
-/**
- * etcd sends a watch 1,000 old revisions at a time, and reads all remaining ones for each batch, under a lock that writes
- * need. The cost therefore grows with the square of the backlog, and beyond this one it exceeds that of a full snapshot.
- */
-const MAX_BACKLOG_REVISIONS = 30_000;
 /** The timeout for the watch, which normally catches up within seconds. */
 const WATCH_TIMEOUT_MS = 60_000;
 
@@ -42,7 +37,7 @@ export async function watchAndSpoolWrites(
 ): Promise<Written> {
   const writtenRowIndexes = { places: [] as number[], keys: new KeyMap<number>() };
   if (after >= to) return writtenRowIndexes;
-  if (to - after > MAX_BACKLOG_REVISIONS) throw tooManyChangesError();
+  if (isTooFarBehindToWatch(after, to)) throw tooManyChangesError();
   const timeoutSignal = AbortSignal.timeout(WATCH_TIMEOUT_MS);
   const startRevision = BigInt(after + 1);
   const watchStream = client.watch({ from: startRevision, signal: AbortSignal.any([signal, timeoutSignal]) });
