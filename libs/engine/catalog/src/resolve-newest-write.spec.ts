@@ -2,6 +2,7 @@ import { ACCESS_ENTRY, appendJournalEntry } from '@etcd-kloset/kloset';
 import { requireRevisionInSnapshot } from '@etcd-kloset/restore';
 import { findNewestWriteAfterSnapshot, readChangeLogState } from './change-log-state.ts';
 import { findNamedSnapshot, resolveRestorePoint } from './resolve-restore-point.ts';
+import { readRestorePoints } from './restore-point-catalog.ts';
 import { at, IMPORTED, snapshot, toMs } from './spec-support/outlines.ts';
 import { StoredCluster } from './spec-support/stored-cluster.ts';
 
@@ -286,6 +287,13 @@ describe('a snapshot whose members disagreed', () => {
       await prod.resolve({ revision: 12 }),
       await prod.resolve({ second: 35 }),
     ]).toEqual([['A 14'], ['A 12'], ['A 13']]);
+  });
+
+  it('is in no restore range, from which `revert` takes its states', async () => {
+    await prod.follow(10, [5]);
+    await prod.backUp('B', 12, 20, { ...disagreement(true, false, false), compactRevision: 10 });
+    const { ranges } = await readRestorePoints(prod.cluster);
+    expect(ranges).toMatchObject([{ from: 10, to: 11, snapshots: [{ id: firstId }] }]);
   });
 
   it('is offered if it is the only one', async () => {

@@ -5,12 +5,14 @@
  * - Forgotten snapshots, backdated imports and snapshots written with a revoked key never count. Only a restore may fall back
  *   on a base snapshot that retention has forgotten.
  * - An incomplete snapshot is never `latest`, and never the base of a restore point.
+ * - A snapshot that the members contradicted is in no restore range. It can only be named.
  * - Damage that the catalog can know of ends a restore range.
  */
 import {
   type Cluster,
   findLatestEligibleSnapshot,
   isBackdatedId,
+  isContradicted,
   listClusterObjects,
   listSnapshots,
   readTimelinesAndAllSegments,
@@ -109,12 +111,13 @@ export async function readRestorePoints(
   const { timelines } = history;
   const currentTimeline = findCurrentTimeline(timelines);
   const damagedIds = await findKnownDamagedIds(cluster, timelines, signal);
+  const unusableIds = new Set([...damagedIds, ...bases.filter(isContradicted).map(({ id }) => id)]);
   const hasChangeLog = timelines.some(({ segments }) => segments.length > 0);
   const changeLogReports = hasChangeLog
     ? await readChangeLogReports(cluster, (await listClusterObjects(cluster, signal)).markers.report)
     : [];
   const ranges = timelines
-    .flatMap((timeline) => listIntactRanges(timeline, damagedIds))
+    .flatMap((timeline) => listIntactRanges(timeline, unusableIds))
     .map((range): RestorePoints => {
       // A report may be about segments that a rollback has undone since, or that are damaged now.
       const isHashedRevisionInRange = (revision: number): boolean =>
