@@ -72,6 +72,21 @@ await describeWith(requireEtcd('3.5'), 'continuous backup', (tools) => {
     }
   });
 
+  it('fails status while it lacks the credentials to see changes of users', async () => {
+    const endpoint = prod.etcd.endpoints[0]!;
+    const waitForStatus = (code: number) =>
+      pollUntil(async () => (await prod.run('status')).code === code, { intervalMs: 500 });
+    follow(endpoint);
+    await putAndWait('secret');
+    for (const words of ['user add root:pw', 'user grant-role root root', 'auth enable'])
+      await prod.etcd.etcdctl(words.split(' '));
+    await waitForStatus(1);
+    expect((await prod.run('status')).stderr).toContain('cannot back up changes of users');
+    await prod.stopFollower();
+    follow(endpoint, { ETCD_KLOSET_USER: 'root', ETCD_KLOSET_PASSWORD: 'pw' });
+    await waitForStatus(0);
+  });
+
   it('takes one snapshot for a burst of changed users, and one for a change while it was stopped', async () => {
     const endpoint = prod.etcd.endpoints[0]!;
     const etcdctl = (words: string) => prod.etcd.etcdctl(words.split(' '));

@@ -20,6 +20,8 @@ export interface FollowerLiveness {
    * would still be stored on time.
    */
   readonly isIdle: boolean;
+  /** Set if the follower cannot back up the changes of users and roles. */
+  readonly missesUsers?: boolean | undefined;
 }
 
 export function findFollowerLiveness(segments: readonly SegmentOutline[]): FollowerLiveness | undefined {
@@ -35,6 +37,7 @@ export function findFollowerLiveness(segments: readonly SegmentOutline[]): Follo
       segmentsWithObservationTime[0]!.connectedAt,
       ...segmentsWithObservationTime.map(({ upToDateAt }) => upToDateAt),
     ]),
+    missesUsers: newestSegment.missesUsers,
     isIdle: newestSegment.after === newestSegment.to,
     nextRecordBy:
       newestSegment.nextRecordBy === undefined

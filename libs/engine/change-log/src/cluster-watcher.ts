@@ -41,7 +41,7 @@ export class ClusterWatcher {
     this.#state = state;
     this.#fail = fail;
     this.#chainManager = new ChainManager(options, state, fail);
-    this.#userChangeSnapshots = new UserChangeSnapshots(options, fail);
+    this.#userChangeSnapshots = new UserChangeSnapshots(options, state.pendingSegments, fail);
   }
 
   /** Waits for a running snapshot, which the follower's signal aborts. */

@@ -62,7 +62,7 @@ interface BufferedRevision extends Arrival {
 /** When the follower was in contact with etcd, and when it will store its next segment. */
 export type Liveness = Pick<
   SegmentDescription,
-  'connectedAt' | 'seenAt' | 'upToDateAt' | 'nextRecordBy' | 'movedAfter'
+  'connectedAt' | 'seenAt' | 'upToDateAt' | 'nextRecordBy' | 'movedAfter' | 'missesUsers'
 >;
 
 /** Consecutive revisions that will be stored as one segment. A segment without any is a heartbeat. */

@@ -49,6 +49,7 @@ export class PendingSegments {
   /** The `performance.now()` at which the last late revision arrived. */
   #lastLateAt = -Infinity;
   #separatesLateRevisions = false;
+  #missesUsers: true | undefined;
 
   /** @param everyMs how often buffered changes are stored */
   constructor(
@@ -114,6 +115,14 @@ export class PendingSegments {
     if (this.#openSegment === undefined || this.#contact.connectedAt === undefined) return;
     this.#openSegment.liveness.movedAfter = movedAfter;
     this.#closeSegment(this.#openSegment);
+  }
+
+  /** Records whether changes of users may be missing from the backups. A change is stored at once, for the monitors. */
+  recordUserBackupState(missesUsers: boolean): void {
+    if (missesUsers === (this.#missesUsers ?? false)) return;
+    this.#missesUsers = missesUsers || undefined;
+    if (this.#openSegment !== undefined && this.#contact.connectedAt !== undefined)
+      this.#closeSegment(this.#openSegment);
   }
 
   /** Closes the last segment of a follower that was asked to stop. */
@@ -240,7 +249,12 @@ export class PendingSegments {
     const nextSegmentDeadlineMs =
       this.#clock.getStoreTimeMs() +
       this.#heartbeats.recordSegmentAndGetMaxDelayMs(open.revisions.length > 0);
-    open.liveness = { ...open.liveness, ...this.#contact, nextRecordBy: nextSegmentDeadlineMs };
+    open.liveness = {
+      ...open.liveness,
+      ...this.#contact,
+      missesUsers: this.#missesUsers,
+      nextRecordBy: nextSegmentDeadlineMs,
+    };
     open.closedAtMs = this.#clock.getLaterOfHostAndStoreMs();
     this.#closedAt = performance.now();
     this.#recordedUpToDateAt = open.liveness.upToDateAt ?? this.#recordedUpToDateAt;

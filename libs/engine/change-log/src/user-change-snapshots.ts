@@ -11,6 +11,7 @@ import { findNewestSnapshot, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { type Chain } from './chain-manager.ts';
 import { type FollowOptions } from './follow-options.ts';
+import { type PendingSegments } from './pending-segments.ts';
 
 type AuthSetting = NonNullable<SnapshotSummary['etcd']['auth']>;
 
@@ -23,6 +24,7 @@ const MAX_INTERVAL_MS = 10 * 60_000;
 
 export class UserChangeSnapshots {
   readonly #options: FollowOptions;
+  readonly #pendingSegments: PendingSegments;
   readonly #fail: (error: unknown) => void;
   /** The setting that the store is known to have. */
   #stored: { readonly chain: Chain; readonly setting: AuthSetting } | undefined;
@@ -36,8 +38,9 @@ export class UserChangeSnapshots {
   #running: Promise<void> | undefined;
 
   /** @param fail receives the errors that must end the follower */
-  constructor(options: FollowOptions, fail: (error: unknown) => void) {
+  constructor(options: FollowOptions, pendingSegments: PendingSegments, fail: (error: unknown) => void) {
     this.#options = options;
+    this.#pendingSegments = pendingSegments;
     this.#fail = fail;
   }
 
@@ -45,7 +48,12 @@ export class UserChangeSnapshots {
   snapshotIfUsersChanged(client: EtcdClient, chain: Chain): void {
     if (performance.now() < this.#pausedUntil) return;
     this.#running ??= this.#compareAndSnapshot(client, chain)
-      .catch((error: unknown) => this.#reportFailure(error))
+      .then(
+        () => {
+          if (!this.#options.signal.aborted) this.#pendingSegments.recordUserBackupState(false);
+        },
+        (error: unknown) => this.#reportFailure(error),
+      )
       .finally(() => (this.#running = undefined));
   }
 
@@ -126,7 +134,9 @@ export class UserChangeSnapshots {
     }
     // The watch reports an etcd that is unavailable.
     const isInterruption = error instanceof EtcdError && (error.retryable || error.code === 'etcd.cancelled');
-    if (isInterruption || this.#hasWarned) return;
+    if (isInterruption) return;
+    this.#pendingSegments.recordUserBackupState(true);
+    if (this.#hasWarned) return;
     this.#hasWarned = true;
     this.#options.warn?.(
       `changes of users and roles may be missing from the backups: ${describeError(error)}`,

@@ -202,7 +202,16 @@ function* findChangeLogProblems(
     };
   if (follower === undefined) return;
   const { storedUntil, readAt = now, maxLagMs, enabledAt, expectedBy } = follower;
-  if (storedUntil !== undefined && +new Date(readAt) - Date.parse(storedUntil) <= maxLagMs) return;
+  if (storedUntil !== undefined && +new Date(readAt) - Date.parse(storedUntil) <= maxLagMs) {
+    if (changeLog?.follower?.missesUsers === true)
+      yield {
+        code: 'change-log.lagging',
+        cause: 'The follower cannot back up changes of users, roles and authentication.',
+        remedy:
+          "The follower's log has the error. If etcd's authentication is enabled, restart the follower with the credentials of a user that has the root role.",
+      };
+    return;
+  }
   const lastError =
     follower.lastError && follower.lastError.at >= (storedUntil ?? '') ? follower.lastError : undefined;
   const remedy = 'Check that the follower is running and can reach both etcd and the store.';

@@ -76,7 +76,12 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly lastFailure?: (Failure & { readonly at: string }) | undefined;
   readonly readiness?: Readiness | undefined;
   readonly changeLog?:
-    { readonly unusable?: string | undefined; readonly mismatch?: string | undefined } | undefined;
+    | {
+        readonly unusable?: string | undefined;
+        readonly mismatch?: string | undefined;
+        readonly follower?: { readonly missesUsers?: boolean | undefined } | undefined;
+      }
+    | undefined;
   /** Says which snapshot or segment is missing, if it was newer than all that remain. */
   readonly lostEnd?: string | undefined;
   /** Set if continuous backup is expected. */

@@ -72,6 +72,7 @@ export function buildRollUp(segments: readonly SegmentContent[]): SegmentContent
       clockError: maxClockErrorMs === 0 ? undefined : maxClockErrorMs,
       maxDelay: delaysMs.length === 0 ? undefined : Math.max(...delaysMs),
       movedAfter: headers.findLast(({ movedAfter }) => movedAfter !== undefined)?.movedAfter,
+      missesUsers: lastHeader.missesUsers,
       seenAt: lastHeader.seenAt,
       upToDateAt: headers.findLast(({ to, upToDateAt }) => to === lastHeader.to && upToDateAt !== undefined)
         ?.upToDateAt,

@@ -48,6 +48,7 @@ export function toSegmentOutline(header: StoredSegment): SegmentOutline {
     notBefore: header.notBefore,
     maxDelay: header.maxDelay,
     movedAfter: header.movedAfter,
+    missesUsers: header.missesUsers,
     clockError: header.clockError,
     before: header.before,
     beforeLaterRows: header.beforeLaterRows,

@@ -61,6 +61,8 @@ export const descriptionSchema = z.object({
   maxDelay: count.optional(),
   /** Set when the follower has found another etcd at its endpoints: the last time at which they still led to this one, by the store's clock. */
   movedAfter: count.optional(),
+  /** Set while the follower cannot read or back up the changes of users and roles. */
+  missesUsers: z.boolean().optional(),
   /** The writes may be older than their recorded times by this many milliseconds, because the clocks of the follower and the store disagreed. */
   clockError: count.optional(),
   /** CRC-32C of the first row of revision `after`. It links this segment to the data before it. */
