@@ -56,7 +56,7 @@ interface CommandDocument {
   readonly next?: readonly string[];
 }
 
-/** `recover` and `restore --data-dir` always bump the revision, and end a lease whose TTL is unknown. */
+/** `recover`, `restore --data-dir` and a RestoreRun always bump the revision, and end a lease whose TTL is unknown. */
 const adjustForRecovery = ({ bumpRevision, warnings, notes, ...expected }: ExpectedPlan): ExpectedPlan => ({
   ...expected,
   bumpRevision: bumpRevision || BUMP,
@@ -217,16 +217,18 @@ await describeWith(
       'the API': { plan: planWithApi },
       RestoreRun: {
         plan: planWithRun,
-        // A RestoreRun always bumps the revision, and has a line of its own about the users.
-        adjust: ({ bumpRevision, warnings, notes, ...expected }) => ({
-          ...expected,
-          bumpRevision: bumpRevision || BUMP,
-          warnings: warnings.filter((each) => each !== NOT_BUMPED && each !== USERS_RETURN),
-          notes: [
-            ...notes.filter((each) => each !== KEYS_ONLY),
-            `authentication is ${warnings.includes(USERS_RETURN) ? 'on' : 'off'}`,
-          ],
-        }),
+        // A RestoreRun has a line of its own about the users.
+        adjust: (inTable) => {
+          const { warnings, notes, ...expected } = adjustForRecovery(inTable);
+          return {
+            ...expected,
+            warnings: warnings.filter((each) => each !== USERS_RETURN),
+            notes: [
+              ...notes.filter((each) => each !== KEYS_ONLY),
+              `authentication is ${warnings.includes(USERS_RETURN) ? 'on' : 'off'}`,
+            ],
+          };
+        },
       },
     };
 

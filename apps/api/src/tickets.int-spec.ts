@@ -83,6 +83,23 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'restore plans 
     expect((await (await download(await issue({}))).bytes()).length).toBe(body.bytes);
   });
 
+  it('leave out the leases that have expired at a given age, also after a replay', async () => {
+    const client = await etcd.createClient();
+    await client.put('/lock/short', 'x', await client.grantLease(600));
+    const snapshot = await store.backUp('locks', etcd.endpoints, {});
+    const revision = Number(await client.put('/lock/long', 'x', await client.grantLease(3600)));
+    await store.follow('locks', etcd.endpoints);
+    const listLocks = async (body: object): Promise<string[]> => {
+      const request = { key: 'operator', params: { snapshot }, body: { cluster: 'locks', ...body } } as const;
+      const { ticket } = (await call(api, 'createTicket', 200, request)).body;
+      return (await listKeys(await download(ticket))).filter((key) => key.startsWith('/lock/'));
+    };
+    expect(await listLocks({ leaseAgeSeconds: 599 })).toEqual(['/lock/short']);
+    expect(await listLocks({ leaseAgeSeconds: 600 })).toEqual([]);
+    expect(await listLocks({ revision, leaseAgeSeconds: 600 })).toEqual(['/lock/long']);
+    expect(await listLocks({ revision })).toEqual(['/lock/long', '/lock/short']);
+  });
+
   it('resolve a time to a revision that can be planned again', async () => {
     const { body } = await call(api, 'readRestorePlan', 200, plan({ time: 'now' }));
     expect(body).toMatchObject({ snapshot: ids.shop, revision: 5, writtenAt: expect.any(String) as string });

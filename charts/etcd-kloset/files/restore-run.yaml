@@ -223,6 +223,9 @@ spec:
                     acceptUnreadableSecrets:
                       type: boolean
                       description: Restores the data although the API servers lack one of its encryption keys.
+                    keepLeases:
+                      type: boolean
+                      description: Restores the leases that would have expired since the restore point, and their keys.
                     dataDir:
                       type: string
                       description: The --data-dir of etcd, if the pod template does not show it. `$(POD_NAME)` is replaced.

@@ -1,5 +1,10 @@
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
-import { type AuthenticationPlan, getRevisionRange, streamOpenedSnapshot } from '@etcd-kloset/restore';
+import {
+  type AuthenticationPlan,
+  describeEndedLeases,
+  getRevisionRange,
+  streamOpenedSnapshot,
+} from '@etcd-kloset/restore';
 import { planRestore, toUncertaintyFields } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
@@ -56,6 +61,7 @@ export class RestorePlanService {
         prefix: prefix === undefined ? undefined : Buffer.from(prefix),
         markCompacted: query.bump === 'kubernetes' ? undefined : true,
         seenRevision: query.aboveRevision,
+        endsLeases: query.leases === 'end' && prefix === undefined,
         isDownload: true,
         hasOwnUsers: (prefix === undefined ? query.users : destinationClusterName) !== undefined,
         authentication:
@@ -111,7 +117,10 @@ export class RestorePlanService {
           ...coldStorageWarnings,
           ...(typeof changeCountsOrFailureText === 'string' ? [changeCountsOrFailureText] : []),
         ],
-        notes: [...restorePlan.notes],
+        notes: [
+          ...restorePlan.notes,
+          ...describeEndedLeases(restorePlan.leases, 'set into.keepLeases in a RestoreRun'),
+        ],
       };
     } finally {
       releaseSlot();

@@ -1,7 +1,8 @@
 import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
-import { openSnapshot, withAuthFromSnapshot } from '@etcd-kloset/restore';
+import { openSnapshot, verifyAndPrepareRowsAndLeases, withAuthFromSnapshot } from '@etcd-kloset/restore';
+import { planLeases } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type Response } from 'express';
 import { createTokenCipher, type Tokens } from '../auth/encrypted-tokens.ts';
@@ -26,6 +27,7 @@ type TicketContent = {
   readonly prefix?: string | undefined;
   readonly isLatest?: boolean | undefined;
   readonly users?: FoundSnapshot | 'none' | undefined;
+  readonly leaseAgeSeconds?: number | undefined;
   /** Its purpose and approver, for the audit trail. */
   readonly detail?: string | undefined;
 };
@@ -57,6 +59,7 @@ export class TicketsService {
       purpose,
       approvedBy,
       usersFrom,
+      leaseAgeSeconds,
       ...scope
     }: InputOf<typeof createTicket>['body'],
   ): Promise<TicketView> {
@@ -91,7 +94,7 @@ export class TicketsService {
     const expiresAt = Date.now() + TICKET_LIFETIME_MINUTES * 60_000;
     return {
       ticket: await this.#ticketCipher.encrypt(
-        { ...ticketClaims, users: usersSource, detail, isLatest },
+        { ...ticketClaims, users: usersSource, leaseAgeSeconds, detail, isLatest },
         expiresAt,
       ),
       expiresAt: new Date(expiresAt).toISOString(),
@@ -111,15 +114,17 @@ export class TicketsService {
     noteAccess({ actor: requestedBy, details: { restore: ticketClaims.detail ?? 'download ticket' } });
     const ticketPrincipal: Principal = { name: requestedBy, role: 'operator', clusters: undefined };
     const query = { cluster, store, revision, prefix, base64: false };
-    const replaceUsersTransform =
-      usersSource &&
-      (async (baseSnapshot: OpenedSnapshot) =>
-        withAuthFromSnapshot(baseSnapshot, await this.#openUsersSourceSnapshot(usersSource)));
+    const transform = async (state: OpenedSnapshot): Promise<OpenedSnapshot> => {
+      const withLeases = await withoutExpiredLeases(state, ticketClaims.leaseAgeSeconds);
+      return usersSource === undefined
+        ? withLeases
+        : withAuthFromSnapshot(withLeases, await this.#openUsersSourceSnapshot(usersSource));
+    };
     await currentCallerName.run(requestedBy, () =>
       this.downloads.sendSnapshotFile(
         ticketPrincipal,
         snapshot,
-        { ...query, transform: replaceUsersTransform, isLatest: ticketClaims.isLatest },
+        { ...query, transform, isLatest: ticketClaims.isLatest },
         request,
         response,
       ),
@@ -131,4 +136,15 @@ export class TicketsService {
     const { store, ring } = await this.#stores.open(source.store, 'decrypt');
     return openSnapshot(store, ring, source.id, source.cluster);
   }
+}
+
+async function withoutExpiredLeases(
+  state: OpenedSnapshot,
+  leaseAgeSeconds: number | undefined,
+): Promise<OpenedSnapshot> {
+  if (leaseAgeSeconds === undefined) return state;
+  const { snapshot } = await verifyAndPrepareRowsAndLeases(state);
+  const plan = await planLeases(snapshot, undefined, { endsLeases: true, leaseAgeSeconds });
+  // The download has already reported the verification, which covers the keys that are left out.
+  return { ...plan.snapshot, verify: undefined };
 }

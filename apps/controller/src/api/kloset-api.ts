@@ -23,6 +23,7 @@ interface RestorePlanQuery extends Pick<TicketRequest, 'cluster' | 'store' | 're
   readonly aboveRevision?: number;
   readonly into?: string | undefined;
   readonly users?: 'current' | 'snapshot' | 'none' | undefined;
+  readonly leases?: 'end' | undefined;
 }
 
 const PAGE_SIZE = '200';

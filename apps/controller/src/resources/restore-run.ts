@@ -41,6 +41,7 @@ export interface RestoreSpec {
     readonly peerUrl?: string;
     readonly users?: 'Current' | 'Snapshot' | 'None';
     readonly acceptUnreadableSecrets?: boolean;
+    readonly keepLeases?: boolean;
   };
   readonly stepTimeoutSeconds: number;
 }

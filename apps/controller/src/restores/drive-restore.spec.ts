@@ -138,6 +138,19 @@ describe('the approval of a RestoreRun', () => {
       MEMBERS.map(() => ({ approvedBy: 'alice', snapshot: 'snapshot-1', revision: 100 })),
     );
   });
+
+  it('fixes the age by which all members end their leases', async () => {
+    const cluster = new ManagementCluster('HyperShift');
+    const writtenAt = '2020-01-01T00:00:00.000Z';
+    cluster.api.plan = { writtenAt };
+    await cluster.startRun();
+    await cluster.drive();
+    const ageMs = Date.parse(cluster.run.status!.approval!.at) - Date.parse(writtenAt);
+    expect(cluster.api.plans[0]).toMatchObject({ leases: 'end' });
+    expect(cluster.api.tickets).toMatchObject(
+      MEMBERS.map(() => ({ leaseAgeSeconds: Math.floor(ageMs / 1000) })),
+    );
+  });
 });
 
 describe('a failed RestoreRun', () => {

@@ -8331,6 +8331,8 @@ export interface components {
        * @example prod-1
        */
       cluster?: string;
+      /** @description Leaves out the leases whose TTL is unknown or at most this age of the restore point, and their keys. Give all members the same value. It has no effect with `prefix`. */
+      leaseAgeSeconds?: number;
       /** @description Only keys with this prefix. */
       prefix?: string;
       /** @description For the audit event. */
@@ -16299,6 +16301,8 @@ export interface operations {
         cluster?: string;
         /** @description The registered cluster to compare the restore point with. */
         into?: string;
+        /** @description Whether to restore expired leases (the default), or to end them, as a ticket with `leaseAgeSeconds` does. It has no effect with `prefix`. */
+        leases?: 'keep' | 'end';
         /** @description Only keys with this prefix. */
         prefix?: string;
         /** @description The revision to restore. */

@@ -127,6 +127,10 @@ export const readRestorePlan = defineRoute({
       description:
         'Whether to plan a revision bump always, as `recover` and a RestoreRun do (the default), or only for Kubernetes, as `restore` does.',
     }),
+    leases: z.enum(['keep', 'end']).optional().meta({
+      description:
+        'Whether to restore expired leases (the default), or to end them, as a ticket with `leaseAgeSeconds` does. It has no effect with `prefix`.',
+    }),
     aboveRevision: optionalIntegerSchema().meta({
       description: 'A revision that the cluster has reached, although the store may not know of it.',
     }),
@@ -160,6 +164,10 @@ export const createTicket = defineRoute({
         usersFrom: usersFrom.meta({
           description:
             'Replaces the users, roles and authentication setting by those of another snapshot, or removes them. It has no effect with `prefix`.',
+        }),
+        leaseAgeSeconds: z.int().nonnegative().optional().meta({
+          description:
+            'Leaves out the leases whose TTL is unknown or at most this age of the restore point, and their keys. Give all members the same value. It has no effect with `prefix`.',
         }),
         purpose: z.string().max(500).optional().meta({ description: 'For the audit event.' }),
         approvedBy: z.string().max(1000).optional().meta({ description: 'For the audit event.' }),

@@ -69,6 +69,7 @@ export async function planRestore(environment: RestoreEnvironment, run: RestoreR
     aboveRevision: findLastRestoreStartRevision(destination),
     into: destination.tenant?.cluster ?? destination.clusters?.[0],
     users: isTenantRestore ? undefined : getUsersMode(run),
+    leases: isTenantRestore || run.spec.into.keepLeases === true ? undefined : 'end',
   });
   const {
     warnings,

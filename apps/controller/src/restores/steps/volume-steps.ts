@@ -86,6 +86,14 @@ function buildInitialClusterSettings({ id, destination }: Plan): {
   return { initialCluster: initialClusterEntries.join(','), initialClusterToken: `restore-${id}` };
 }
 
+/** All members must end the same leases, so the age of the restore point is measured at the approval. */
+function computeLeaseAgeSeconds({ run, plan: { point } }: PlanContext): number | undefined {
+  const approvedAt = run.status?.approval?.at;
+  if (approvedAt === undefined || run.spec.into.keepLeases === true) return undefined;
+  const ageMs = Date.parse(approvedAt) - Date.parse(point.writtenAt ?? point.snapshotTime);
+  return Math.max(0, Math.floor(ageMs / 1000));
+}
+
 export function buildFillJobDescription(context: PlanContext, index: number): JobDescription {
   const { plan } = context;
   const {
@@ -108,7 +116,14 @@ export function buildFillJobDescription(context: PlanContext, index: number): Jo
       users: getUsersMode(context.run),
       shareFiles: plan.pod.securityContext?.runAsUser === undefined,
     },
-    download: { cluster, store, snapshot, revision, usersFrom: context.run.status?.usersFrom },
+    download: {
+      cluster,
+      store,
+      snapshot,
+      revision,
+      usersFrom: context.run.status?.usersFrom,
+      leaseAgeSeconds: computeLeaseAgeSeconds(context),
+    },
     volume: { claim: buildSpareClaimName(plan, memberClaimName, 'restore'), nodes: nodeSelectorTerms },
   };
 }

@@ -96,14 +96,17 @@ export function formatLeasedKeys({ count, names }: LeasedKeys): string {
   return `${formatCountWithNoun(count, 'key')} (${names.map((name) => JSON.stringify(name)).join(', ')}${remainder})`;
 }
 
-export function describeEndedLeases(report: LeaseReport | undefined): string[] {
+export function describeEndedLeases(
+  report: LeaseReport | undefined,
+  howToKeep = 'begin with --keep-leases',
+): string[] {
   if (report === undefined) return [];
   const { expiredOfApplications: expired, unexpired } = report;
   return [
     expired.count > 0 &&
-      `Leases that would have expired by now are ended, which removes ${formatLeasedKeys(expired)}. To keep them, begin with --keep-leases.`,
+      `Leases that would have expired by now are ended, which removes ${formatLeasedKeys(expired)}. To keep them, ${howToKeep}.`,
     unexpired.count > 0 &&
-      `The leases of ${formatLeasedKeys(unexpired)} cannot have expired yet, so they are restored. If one is a lock that has moved to another client, run this command when the restore point is ${formatDuration(unexpired.maxTtlSeconds * 1000)} old.`,
+      `The leases of ${formatLeasedKeys(unexpired)} cannot have expired yet, so they are restored. If one is a lock that has moved to another client, start the restore when the restore point is ${formatDuration(unexpired.maxTtlSeconds * 1000)} old.`,
   ].filter((line) => line !== false);
 }
 
@@ -112,6 +115,6 @@ export function listRevivedLeaseWarnings(report: LeaseReport | undefined): strin
   if (report === undefined || report.expired.count === 0) return [];
   return [
     `the leases of ${formatLeasedKeys(report.expired)} would have expired by now, but etcd gives them their full TTL again, so an old lock or leader can return. ` +
-      '`recover` and `restore --data-dir` end such leases. Otherwise, keep the clients stopped until these keys have expired or you have deleted them',
+      '`recover`, `restore --data-dir` and a RestoreRun end such leases. Otherwise, keep the clients stopped until these keys have expired or you have deleted them',
   ];
 }
