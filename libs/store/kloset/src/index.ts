@@ -327,7 +327,7 @@ export {
 } from './markers/markers.ts';
 export { allHaveOlderVersions, isSnapshotDamaged, listMissingObjects } from './snapshots/missing-objects.ts';
 export { MAX_NOTED_OBJECTS, readDamagedDigests, putDamageNote } from './damage/damage-notes.ts';
-export { findLostEnd, listWitnessedLosses, putLossWitness } from './damage/lost-objects.ts';
+export { findLostEnd, listWitnessedLosses, putLossWitness } from './check/lost-objects.ts';
 export { readBack } from './damage/read-back.ts';
 export {
   type StoredKeyFile,

@@ -65,7 +65,7 @@ import { type Report } from './findings.ts';
 import { COPIED_KINDS, toCopiedSummary } from '../journal/checkpoint-entry.ts';
 import { checkJournal } from './check-journal.ts';
 import { readDiscardedObjects } from '../pending-deletion/discarded-objects.ts';
-import { findLostSnapshot } from '../damage/lost-objects.ts';
+import { findLostSnapshot } from './lost-objects.ts';
 import { updateLossWitnesses } from './update-loss-witnesses.ts';
 import { checkTampering } from './check-tampering.ts';
 

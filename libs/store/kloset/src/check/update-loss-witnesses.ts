@@ -1,6 +1,6 @@
 import { isStorageError } from '@etcd-kloset/storage';
 import { type Cluster } from '../cluster/cluster-folder.ts';
-import { listLostObjects, putLossWitness, selectAfterEnd } from '../damage/lost-objects.ts';
+import { listLostObjects, putLossWitness, selectAfterEnd } from './lost-objects.ts';
 import { ignoreObjectError } from '../errors.ts';
 import { lossWitnessName } from '../format/object-names.ts';
 import { deleteUnlessLocked } from '../store/replace-object.ts';

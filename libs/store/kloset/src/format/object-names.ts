@@ -76,7 +76,7 @@ export function damageNoteName(cluster: string, id: string): string {
   return `${clusterPrefix(cluster)}notes/${id}`;
 }
 
-/** See damage/lost-objects.ts. */
+/** See check/lost-objects.ts. */
 export function lossWitnessName(cluster: string, id: string): string {
   return `${clusterPrefix(cluster)}lost/${id}`;
 }

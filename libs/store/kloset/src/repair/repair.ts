@@ -9,7 +9,7 @@ import {
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putIncompleteMarker, clearIncompleteMarker } from '../damage/snapshot-losses.ts';
 import { removeRepairedFromDamageNotes } from '../damage/damage-notes.ts';
-import { putLossWitness } from '../damage/lost-objects.ts';
+import { putLossWitness } from '../check/lost-objects.ts';
 import { putObject } from '../store/read-object.ts';
 import { recordNoReplacement } from '../damage/replaced-object-markers.ts';
 import { recordRevisionsAsLost, putWithCurrentSignature } from './change-log-repair.ts';

@@ -5,7 +5,7 @@
  */
 import { recordsEtcdHistory } from '../change-log/history-evidence.ts';
 import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
-import { type CheckReport, readLastCheckReport } from '../check/check-reports.ts';
+import { type CheckReport, readLastCheckReport } from './check-reports.ts';
 import { readRetirementTime } from '../cluster/cluster-config.ts';
 import { type Cluster, type ClusterListing, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { formatIdTime, lossWitnessName, parseIdTime } from '../format/object-names.ts';
