@@ -44,7 +44,9 @@ const kube = await KubeApiserver.start(await requireKubeApiserver(), { etcd: ofK
 const system = await TestSystem.start({
   redisServer: await requireRedis(),
   stores: ['main'],
-  configuration: { api: { rateLimit: { requestsPerMinute: 600 } } },
+  configuration: {
+    api: { rateLimit: { requestsPerMinute: 600 }, quotas: { writesPerDay: 1_000_000, clusters: 100_000 } },
+  },
 });
 let controller: ServiceProcess | undefined;
 try {

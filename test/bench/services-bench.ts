@@ -58,7 +58,10 @@ const system = await TestSystem.start({
         { ...clusterDefinition(small), schedule: { cron: '0 0 29 2 *' } },
       ]),
     ]) as Record<string, ReturnType<typeof clusterDefinition>>,
-    api: { rateLimit: { requestsPerMinute: 1_000_000 } },
+    api: {
+      rateLimit: { requestsPerMinute: 1_000_000 },
+      quotas: { writesPerDay: 1_000_000, clusters: 100_000 },
+    },
     // Use the default spool folder, as the CLI does.
     limits: { spoolFolder: undefined },
   },

@@ -25,6 +25,8 @@ export type ApiErrorCode =
   | 'http.precondition-failed'
   /** The API key is limited to some clusters, and the route concerns all clusters. */
   | 'auth.limited'
+  /** The key has used up one of its quotas. */
+  | 'auth.over-quota'
   /** The key may not ask for the values of Secrets. */
   | 'auth.no-secrets'
   /** The request came from another origin (CSRF protection). */

@@ -13,6 +13,7 @@ import { MaintenanceModule } from './maintenance/maintenance.module.ts';
 import { MonitoringModule } from './monitoring/monitoring.module.ts';
 import { ServiceInfoModule } from './pages/service-info.module.ts';
 import { ProblemsModule } from './problems/problems.module.ts';
+import { QuotasModule } from './quotas/quotas.module.ts';
 import { QueuesModule } from './queues/queues.module.ts';
 import { RecoveryModule } from './recovery/recovery.module.ts';
 import { RedisModule } from './redis/redis.module.ts';
@@ -34,6 +35,7 @@ import { TicketsModule } from './tickets/tickets.module.ts';
     QueuesModule,
     HttpModule,
     AuthModule,
+    QuotasModule,
     AuditModule,
     ClustersModule,
     JoinModule,

@@ -154,6 +154,7 @@ export class KeptInstallation {
         listen: { host: '127.0.0.1' },
         keys: [{ name: 'bench', role: 'admin', hash: hashApiKey(this.apiKey) }],
         rateLimit: { requestsPerMinute: 1_000_000 },
+        quotas: { writesPerDay: 1_000_000, clusters: 100_000 },
       },
     };
   }

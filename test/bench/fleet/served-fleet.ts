@@ -78,7 +78,13 @@ export class ServedFleet {
       redisOptions: { args: ['--appendfsync', 'everysec'] },
       stores: ['main'],
       ...storeOptions,
-      configuration: { ...configuration, api: { rateLimit: { requestsPerMinute: 1_000_000 } } },
+      configuration: {
+        ...configuration,
+        api: {
+          rateLimit: { requestsPerMinute: 1_000_000 },
+          quotas: { writesPerDay: 1_000_000, clusters: 100_000 },
+        },
+      },
     });
     return new ServedFleet(system, etcd, client, release, storeOptions.env);
   }

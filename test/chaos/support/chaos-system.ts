@@ -122,7 +122,11 @@ export class ChaosSystem {
           stallTimeout: '10s',
           drain: '2s',
         },
-        api: { rateLimit: { requestsPerMinute: 100_000 }, storeScan: '20s' },
+        api: {
+          rateLimit: { requestsPerMinute: 100_000 },
+          quotas: { writesPerDay: 1_000_000, clusters: 100_000 },
+          storeScan: '20s',
+        },
       },
     });
     const apiPorts = await reserveFreePorts(REPLICAS.length);

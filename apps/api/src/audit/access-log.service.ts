@@ -6,8 +6,11 @@ import { REDIS, RedisMonitor, withRedisTimeout } from '../redis/redis-monitor.ts
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type UsedBackup } from '../request-access.ts';
+import { measureJsonBytes, WriteQuotaService } from '../quotas/write-quota.service.ts';
 
 const SESSION_MS = 15 * 60_000;
+const OVER_QUOTA_DETAIL =
+  "over the daily quota of entries; the API's log lists the actions of the next 15 minutes";
 
 /** Writes the callers' actions to the log, the trace and the cluster's journal. No method throws. */
 @Injectable()
@@ -18,6 +21,7 @@ export class AccessLogService {
 
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
+  @Inject(WriteQuotaService) private readonly quotas!: WriteQuotaService;
   readonly #sessions = new Map<string, Promise<boolean>>();
 
   log(actor: string, fields: AccessRecord & Partial<UsedBackup>): void {
@@ -34,15 +38,8 @@ export class AccessLogService {
     record: Pick<AccessRecord, 'action' | 'detail'>,
     isOncePerSession = false,
   ): Promise<void> {
-    const session = JSON.stringify([actor, backup, record]);
-    if (!isOncePerSession) await this.#append(actor, backup, record);
-    else {
-      if (!this.#sessions.has(session)) {
-        this.#sessions.set(session, this.#append(actor, backup, record));
-        setTimeout(() => this.#sessions.delete(session), SESSION_MS).unref();
-      }
-      if (!(await this.#sessions.get(session))) this.#sessions.delete(session);
-    }
+    const append = (): Promise<boolean> => this.#appendWithinQuota(actor, backup, record);
+    await (isOncePerSession ? this.#oncePerSession([actor, backup, record], append) : append());
     if (record.action !== 'download') return;
     const data = { ...backup, snapshot: backup.snapshot!, requestedBy: actor };
     await this.redisMonitor
@@ -50,6 +47,37 @@ export class AccessLogService {
       .catch((error: unknown) =>
         this.boot.log.warn('The event of a download could not be emitted.', { ...data, error }),
       );
+  }
+
+  async #oncePerSession(identity: unknown, append: () => Promise<boolean>): Promise<boolean> {
+    const session = JSON.stringify(identity);
+    if (!this.#sessions.has(session)) {
+      this.#sessions.set(session, append());
+      setTimeout(() => this.#sessions.delete(session), SESSION_MS).unref();
+    }
+    const isStored = (await this.#sessions.get(session)) === true;
+    if (!isStored) this.#sessions.delete(session);
+    return isStored;
+  }
+
+  /** A restore must not fail because of the audit trail, so the entries over the quota are combined instead of refused. */
+  #appendWithinQuota(
+    actor: string,
+    backup: UsedBackup,
+    record: Pick<AccessRecord, 'action' | 'detail'>,
+  ): Promise<boolean> {
+    const { cluster, store } = backup;
+    const { action } = record;
+    return this.quotas.spendOrElse(
+      { kind: 'audit entries', caller: actor, cluster, bytes: measureJsonBytes(record) },
+      () => this.#append(actor, backup, record),
+      () => {
+        this.log(actor, { ...backup, ...record });
+        return this.#oncePerSession([actor, cluster, action], () =>
+          this.#append(actor, { cluster, store }, { action, detail: OVER_QUOTA_DETAIL }),
+        );
+      },
+    );
   }
 
   /** The entry goes to the cluster's own store. While that is unavailable, the store that serves the request takes it. */

@@ -15,7 +15,7 @@ import { ClusterAccessService, noSuchClusterError } from '../cluster-access/clus
 import { type InputOf } from '../contract/route.ts';
 import { type readAuditReport } from '../contract/routes/audit.ts';
 import { SharedPool } from '../http/shared-pool.ts';
-import { type Page, paginate, compareByKey } from '../http/pagination.ts';
+import { encodeCursor, type Page, paginate, compareByKey } from '../http/pagination.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { unscannedStoreError } from '../store-index/index-refresh.service.ts';
 import { listReplicationTargets } from '../copies/replication-targets.ts';
@@ -23,6 +23,8 @@ import { listReplicationTargets } from '../copies/replication-targets.ts';
 type ReportQuery = InputOf<typeof readAuditReport>['query'];
 
 const CLUSTERS_AT_ONCE = 4;
+/** A report lists this many actions of a cluster, and a page takes no further cluster once it has as many. */
+const MAX_ACTIONS = 10_000;
 
 @Injectable()
 export class AuditReportService {
@@ -50,7 +52,9 @@ export class AuditReportService {
       ({ name }) => name,
       query,
     );
-    const items = await mapConcurrently(page.items, CLUSTERS_AT_ONCE, async (cluster) => {
+    let actionCount = 0;
+    const audits = await mapConcurrently(page.items, CLUSTERS_AT_ONCE, async (cluster) => {
+      if (actionCount >= MAX_ACTIONS) return [];
       const release = await this.#pool.acquire(caller.name, signal).catch(() => undefined);
       // Nobody receives the page of a client that has disconnected.
       if (release === undefined) return [];
@@ -65,12 +69,23 @@ export class AuditReportService {
           return state.error === undefined ? open(name) : Promise.reject(unscannedStoreError(state));
         };
         const copies = new Map(this.#listCopyStores(cluster).map((name) => [name, openCopy(name)]));
-        return await readClusterAudit(await open(cluster.store), cluster.name, period, now, copies);
+        const audit = await readClusterAudit(
+          await open(cluster.store),
+          cluster.name,
+          period,
+          now,
+          copies,
+          MAX_ACTIONS,
+        );
+        actionCount += audit.access.length;
+        return audit;
       } finally {
         release();
       }
     });
-    return { ...page, items: items.flat() };
+    const items = audits.flat();
+    const isCutShort = items.length > 0 && items.length < page.items.length;
+    return isCutShort ? { items, next: encodeCursor(items.at(-1)!.cluster) } : { ...page, items };
   }
 
   #listCopyStores({ name, store }: RegisteredCluster): string[] {

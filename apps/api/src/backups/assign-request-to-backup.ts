@@ -97,7 +97,7 @@ export interface AcceptedBackup {
   readonly joined: boolean;
 }
 
-type BackupOptions = Pick<RequestJob, 'trigger' | 'labels' | 'keepForSeconds' | 'retryOf'> &
+export type BackupOptions = Pick<RequestJob, 'trigger' | 'labels' | 'keepForSeconds' | 'retryOf'> &
   Partial<Pick<RequestJob, 'request'>>;
 
 /** Requests a backup on behalf of an API caller. */

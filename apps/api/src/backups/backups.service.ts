@@ -12,12 +12,13 @@ import { Queues, promoteJob } from '../queues/queues.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
-import { type AcceptedBackup, requestBackup } from './assign-request-to-backup.ts';
+import { type AcceptedBackup, type BackupOptions, requestBackup } from './assign-request-to-backup.ts';
 import { IdempotencyService } from './idempotency.service.ts';
 import { listJobs } from './job-list.ts';
 import { type FoundJob, findJob, noSuchJobError, describeJob } from './job-view.ts';
 import { verifyResultsAgainstIndex } from './verify-job-results.ts';
 import { noteUsedBackup } from '../request-access.ts';
+import { measureJsonBytes, WriteQuotaService } from '../quotas/write-quota.service.ts';
 
 /** Requests, lists, cancels and retries backup jobs on behalf of a caller. */
 @Injectable()
@@ -30,6 +31,7 @@ export class BackupsService {
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(IdempotencyService) private readonly idempotency!: IdempotencyService;
+  @Inject(WriteQuotaService) private readonly quotas!: WriteQuotaService;
 
   /** Queues a backup of the cluster, or joins one that has not started yet. */
   async queueBackup(
@@ -47,7 +49,7 @@ export class BackupsService {
     ];
     return this.redisMonitor.runIfAvailable(() =>
       this.idempotency.runOnce(caller, cluster.name, idempotencyKey, requestFingerprint, (requestId) =>
-        requestBackup(this.redis, this.queues, caller, cluster, {
+        this.#requestWithinQuota(caller, cluster, {
           request: requestId,
           trigger: 'api',
           labels,
@@ -106,12 +108,28 @@ export class BackupsService {
     const cluster = await this.#requireClusterToBackUp(caller, job.data.cluster);
     const { labels, keepForSeconds, backup: retryOf } = job.data;
     return this.redisMonitor.runIfAvailable(() =>
-      requestBackup(this.redis, this.queues, caller, cluster, {
+      this.#requestWithinQuota(caller, cluster, {
         trigger: 'retry',
         labels,
         keepForSeconds,
         retryOf,
       }),
+    );
+  }
+
+  #requestWithinQuota(
+    caller: Principal,
+    cluster: RegisteredCluster,
+    options: BackupOptions,
+  ): Promise<AcceptedBackup> {
+    return this.quotas.spend(
+      {
+        kind: 'backup requests',
+        caller: caller.name,
+        cluster: cluster.name,
+        bytes: measureJsonBytes(options),
+      },
+      () => requestBackup(this.redis, this.queues, caller, cluster, options),
     );
   }
 

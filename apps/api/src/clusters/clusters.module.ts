@@ -4,6 +4,7 @@ import { InventoryModule } from '../inventory/inventory.module.ts';
 import { StoreIndexModule } from '../store-index/store-index.module.ts';
 import { ClusterViewService } from './cluster-view.service.ts';
 import { ClusterNamesService } from './cluster-names.service.ts';
+import { ClusterQuotasService } from './cluster-quotas.service.ts';
 import { ClustersController } from './clusters.controller.ts';
 import { ClustersService } from './clusters.service.ts';
 import { ClusterTasks } from './clusters.tasks.ts';
@@ -15,7 +16,14 @@ import { ProblemsModule } from '../problems/problems.module.ts';
 @Module({
   imports: [ClusterAccessModule, InventoryModule, ProblemsModule, StoreIndexModule],
   controllers: [ClustersController, SchedulesController],
-  providers: [ClusterNamesService, ClustersService, ClusterViewService, ProbeService, ClusterTasks],
+  providers: [
+    ClusterNamesService,
+    ClusterQuotasService,
+    ClustersService,
+    ClusterViewService,
+    ProbeService,
+    ClusterTasks,
+  ],
   exports: [ClusterNamesService, ClustersService, ClusterViewService],
 })
 export class ClustersModule {}

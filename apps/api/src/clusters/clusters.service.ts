@@ -30,6 +30,7 @@ import { describeSchedule } from '../schedules/due-times.ts';
 import { resetScheduleState } from '../schedules/start-due-backups.ts';
 import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { ClusterNamesService } from './cluster-names.service.ts';
+import { ClusterQuotasService } from './cluster-quotas.service.ts';
 import { ClusterViewService } from './cluster-view.service.ts';
 import { findDefinitionWarnings } from './definition-warnings.ts';
 import { applyMergePatch } from './merge-patch.ts';
@@ -54,6 +55,7 @@ export class ClustersService {
   @Inject(ClusterEvidenceService) private readonly evidence!: ClusterEvidenceService;
   @Inject(ReadingsService) private readonly readings!: ReadingsService;
   @Inject(ClusterNamesService) private readonly names!: ClusterNamesService;
+  @Inject(ClusterQuotasService) private readonly quotas!: ClusterQuotasService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
   @Inject(ClusterViewService) private readonly clusterViews!: ClusterViewService;
 
@@ -129,12 +131,14 @@ export class ClustersService {
       await this.evidence.recordRegistration(definition);
     // Expecting the version that was checked above detects a concurrent change.
     const { secretsFolder, clusters } = principal;
-    const cluster = await this.redisMonitor.runIfAvailable(() =>
-      this.boot.registry.save(
-        definition,
-        expectedVersion ?? existingCluster?.version ?? 'new',
-        { secretsFolder, clusters },
-        hostFiles,
+    const cluster = await this.quotas.save(principal, definition, existingCluster, () =>
+      this.redisMonitor.runIfAvailable(() =>
+        this.boot.registry.save(
+          definition,
+          expectedVersion ?? existingCluster?.version ?? 'new',
+          { secretsFolder, clusters },
+          hostFiles,
+        ),
       ),
     );
     noteUsedBackup({ cluster: name, store });
@@ -225,13 +229,15 @@ export class ClustersService {
       });
     }
     if (schedule.paused === paused) return describeSchedule(cluster, new Date())!;
-    const updatedCluster = await this.redisMonitor.runIfAvailable(() =>
-      // Keep the secrets folder of the original author, because this caller has not reviewed the rest of the
-      // definition.
-      this.boot.registry.save(
-        toEditableDefinition({ ...cluster, schedule: { ...schedule, paused } }),
-        cluster.version,
-        cluster,
+    const updatedCluster = await this.quotas.save(principal, cluster, cluster, () =>
+      this.redisMonitor.runIfAvailable(() =>
+        // Keep the secrets folder of the original author, because this caller has not reviewed the rest of the
+        // definition.
+        this.boot.registry.save(
+          toEditableDefinition({ ...cluster, schedule: { ...schedule, paused } }),
+          cluster.version,
+          cluster,
+        ),
       ),
     );
     await this.#emitChange('cluster.changed', updatedCluster, principal.name, cluster);

@@ -25,6 +25,7 @@ const API_STATUSES = {
   'auth.limited': 403,
   'auth.no-secrets': 403,
   'auth.other-site': 403,
+  'auth.over-quota': 403,
   'auth.sign-in-failed': 403,
   'auth.no-group': 403,
   'auth.no-session': 403,

@@ -47,6 +47,8 @@ export interface Route {
   readonly audit?: AuditDeclaration;
   /** The route concerns all clusters, so it rejects API keys that are limited to some. */
   readonly unlimited?: boolean;
+  /** What the route writes counts against a quota of the caller. */
+  readonly hasQuota?: true;
   /** A temporary key for the cluster in the path may call the route. It can call no other. */
   readonly acceptsTemporaryKey?: true;
   /** Exempts the route from the guard's rate limit, for example for health probes. */
@@ -104,6 +106,7 @@ export function listProblemCodes(route: Route): readonly ProblemCode[] {
   if (route.query !== undefined) codes.add('http.headers-too-large');
   if (route.role !== 'public') codes.add('auth.unauthenticated');
   if (!['public', 'viewer', 'join'].includes(route.role)) codes.add('auth.role-needed');
+  if (route.hasQuota === true) codes.add('auth.over-quota');
   if (route.unlimited === true) codes.add('auth.limited');
   if (route.body !== undefined) {
     for (const code of ['http.bad-body', 'http.too-large', 'http.wrong-type', 'http.too-slow'] as const)

@@ -4,6 +4,7 @@ import { type CloudEvent, keys, orRedisError, type RedisHandle } from '@etcd-klo
 import { receivesCloudEvents } from '@etcd-kloset/notify';
 import { type WebhookConfig } from '@etcd-kloset/platform';
 import { HOUR_MS } from '@etcd-kloset/timing';
+import { ApiError } from '../api-error.ts';
 
 interface Report {
   readonly expiresAt: number;
@@ -20,6 +21,8 @@ const REPORT_MS = 7 * 24 * HOUR_MS;
  * nonexistent cluster.
  */
 const MAX_REPORTS = 1000;
+/** Every round of monitoring reads all reports. A controller needs one source. */
+const MAX_SOURCES_PER_CALLER = 10;
 const EVENT_SOURCE_PREFIX = 'event ';
 
 /** Replaces the problems that a component has reported. */
@@ -31,6 +34,29 @@ export async function saveReport(
 ): Promise<void> {
   const report: Report = { expiresAt, items };
   await orRedisError(client.hset(keys.problemReports(prefix), source, JSON.stringify(report)));
+}
+
+/** Replaces the report of one of a caller's sources. @throws ApiError `auth.over-quota` */
+export async function saveCallerReport(
+  redis: RedisHandle,
+  caller: string,
+  source: string,
+  items: readonly ReportedProblem[],
+): Promise<void> {
+  const fieldPrefix = `key ${caller}/`;
+  const otherSources = (await orRedisError(redis.client.hkeys(keys.problemReports(redis.prefix)))).filter(
+    (field) => field.startsWith(fieldPrefix) && field !== fieldPrefix + source,
+  );
+  if (otherSources.length >= MAX_SOURCES_PER_CALLER)
+    throw new ApiError(
+      'auth.over-quota',
+      `Your key already has its quota of ${MAX_SOURCES_PER_CALLER} report sources.`,
+      {
+        advice:
+          'Use the name of an existing source, or another key. A source expires a week after its last report.',
+      },
+    );
+  await saveReport(redis, fieldPrefix + source, items);
 }
 
 /** @returns the problems, and whether any component has reported to this Redis */

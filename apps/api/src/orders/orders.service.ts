@@ -20,6 +20,7 @@ import { type OrderView } from '../contract/routes/retention.ts';
 import { Queues, requireQueue } from '../queues/queues.ts';
 import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { type ClusterPlace } from '../store-index/readings.service.ts';
+import { WriteQuotaService } from '../quotas/write-quota.service.ts';
 
 /** Sends signed orders to pin, unpin or accept snapshots to the maintenance worker. */
 @Injectable()
@@ -27,6 +28,7 @@ export class OrdersService {
   @Inject(BOOT) private readonly boot!: Boot;
   @Inject(RedisMonitor) private readonly redisMonitor!: RedisMonitor;
   @Inject(Queues) private readonly queues!: Queues;
+  @Inject(WriteQuotaService) private readonly quotas!: WriteQuotaService;
 
   /**
    * Confirms incidents. The API's own key can only silence them, so the maintenance worker signs an administrator's
@@ -118,10 +120,9 @@ export class OrdersService {
     const queue = requireQueue(this.queues.maintenance, store);
     const order = { cluster, ...orderFields, signature };
     const jobId = `${task}-${randomUUID()}`;
-    await this.redisMonitor.runIfAvailable(() =>
-      orRedisError(
-        queue.add(JOB_NAMES.keeping, { version: 1, store, task, order, requestedBy: caller.name }, { jobId }),
-      ),
+    const job = { version: 1 as const, store, task, order, requestedBy: caller.name };
+    await this.quotas.spend({ kind: 'changes', caller: caller.name, cluster }, () =>
+      this.redisMonitor.runIfAvailable(() => orRedisError(queue.add(JOB_NAMES.keeping, job, { jobId }))),
     );
     return jobId;
   }

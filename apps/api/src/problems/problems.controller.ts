@@ -31,7 +31,7 @@ import { IndexRefreshService } from '../store-index/index-refresh.service.ts';
 import { prepareCommandAccess } from '../notifier/command-access.ts';
 import { ConfirmationsService } from './confirmations.service.ts';
 import { ProblemsService } from './problems.service.ts';
-import { saveReport } from '../notifier/reported-problems.ts';
+import { saveCallerReport } from '../notifier/reported-problems.ts';
 
 @Controller()
 export class ProblemsController {
@@ -115,7 +115,7 @@ export class ProblemsController {
           : undefined,
     }));
     await this.redisMonitor.runIfAvailable(() =>
-      saveReport(this.redis, `key ${reporterId}`, reportedProblems),
+      saveCallerReport(this.redis, caller.name, params.source, reportedProblems),
     );
     return noContentResponse();
   }

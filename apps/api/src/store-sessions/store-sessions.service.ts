@@ -25,6 +25,7 @@ import type * as routes from '../contract/routes/store-sessions.ts';
 import { noteAccess, noteUsedBackup } from '../request-access.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster } from '../store-index/store-state.ts';
+import { measureJsonBytes, WriteQuotaService } from '../quotas/write-quota.service.ts';
 
 /** One entry in the audit trail covers the reads of this long. */
 const SESSION_MS = HOUR_MS;
@@ -48,6 +49,7 @@ export class StoreSessionsService {
   @Inject(AccessLogService) private readonly accessLog!: AccessLogService;
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
+  @Inject(WriteQuotaService) private readonly quotas!: WriteQuotaService;
 
   /** @throws PlatformError `cluster.unknown`, `store.unknown`; KlosetStoreError `key.needs-owner` */
   async open(
@@ -100,13 +102,16 @@ export class StoreSessionsService {
     return { id, store, cluster, objects: viewClusterObjects(cluster.store.storage, cluster.id) };
   }
 
-  /** @returns the id of the journal entry. @throws StorageError */
+  /** @returns the id of the journal entry. @throws ApiError `auth.over-quota`; StorageError */
   record(caller: Principal, { id, store, cluster }: StoreSession, record: AccessRecord): Promise<string> {
     const { deletedUids, ...fields } = record;
     this.accessLog.log(caller.name, { ...fields, cluster: cluster.name!, store, session: id });
     // A revert trusts only the owner's list of deleted objects. Every other entry is written without a signature.
     const ring = deletedUids === undefined ? { ...cluster.ring, role: 'writer' as const } : cluster.ring;
-    return appendWithDeadline({ ...cluster, ring }, ACCESS_ENTRY, { ...record, session: id }, caller.name);
+    return this.quotas.spend(
+      { kind: 'audit entries', caller: caller.name, cluster: cluster.name, bytes: measureJsonBytes(record) },
+      () => appendWithDeadline({ ...cluster, ring }, ACCESS_ENTRY, { ...record, session: id }, caller.name),
+    );
   }
 
   /** Decides as for a download, with the cluster's current labels. While Redis is unavailable, the last ones apply. */

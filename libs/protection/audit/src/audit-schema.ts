@@ -85,6 +85,12 @@ export const clusterAuditSchema = z.object({
   accessRecordedSince: time
     .nullable()
     .describe('Access before this time is unknown. Null if the journal covers no part of the period.'),
+  omittedAccess: z
+    .int()
+    .optional()
+    .describe(
+      'The entries before `accessRecordedSince` that did not fit. Request a shorter period for them.',
+    ),
   access: z.array(
     z.object({
       time,

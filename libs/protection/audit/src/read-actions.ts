@@ -1,6 +1,6 @@
 /* Turns the journal entries that people have caused into the lines of the audit trail. */
 import {
-  ACCESS_ENTRY,
+  BRIEF_ACCESS_ENTRY,
   AGREEMENT_ENTRY,
   type Cluster,
   CONFIRMATION_ENTRY,
@@ -47,6 +47,25 @@ export function describeIncident(id: string): string {
   return name === undefined || time === null
     ? id
     : `${name} ${time.slice(1, 4).join('-')} ${time.slice(4).join(':')}Z`;
+}
+
+const ACTION_TYPES = [
+  BRIEF_ACCESS_ENTRY,
+  OVERRIDE_ENTRY,
+  AGREEMENT_ENTRY,
+  CONFIRMATION_ENTRY,
+  PIN_ENTRY,
+  DECISION_ENTRY,
+].map(({ name }) => name);
+
+/** Divides the entries of actions into the newest `maxCount`, and the older ones. */
+export function splitNewestActions(
+  objects: readonly JournalObject[],
+  maxCount: number,
+): Record<'newest' | 'older', JournalObject[]> {
+  const actions = objects.filter(({ type }) => ACTION_TYPES.includes(type));
+  const olderCount = Math.max(0, actions.length - maxCount);
+  return { newest: actions.slice(olderCount), older: actions.slice(0, olderCount) };
 }
 
 /** @throws StorageError */
@@ -97,7 +116,7 @@ async function readAccesses(
   cluster: Cluster,
   objects: readonly JournalObject[],
 ): Promise<JournalEntries<Action>> {
-  const { entries, rejected } = await readJournalEntries(cluster, ACCESS_ENTRY, objects);
+  const { entries, rejected } = await readJournalEntries(cluster, BRIEF_ACCESS_ENTRY, objects);
   const bySession = Map.groupBy(entries, ({ id, actor, body }) =>
     JSON.stringify([actor, body.session ?? id]),
   );
@@ -108,7 +127,7 @@ async function readAccesses(
         const opening = group.find(({ body }) => body.action === 'read');
         return group.length === 1 ? group : group.filter((entry) => entry !== opening);
       })
-      .map(({ body: { deletedUids: _, session: __, undoneEtcdCluster: ___, ...body }, ...entry }) => ({
+      .map(({ body: { session: _, undoneEtcdCluster: __, ...body }, ...entry }) => ({
         ...entry,
         body,
       })),

@@ -58,6 +58,28 @@ async function createCluster() {
 }
 
 describe('the audit report', () => {
+  it('reads only the newest actions if their number is limited, and says from when it is complete', async () => {
+    const { clock, writer } = await createCluster();
+    for (let hour = 1; hour <= 5; hour++) {
+      clock.now = atHour(hour);
+      await recordAccess(
+        writer,
+        { action: 'read', detail: String(hour).repeat(5000) },
+        { warn: () => undefined },
+      );
+    }
+    const period = resolveReportPeriod({ from: '2026-03-01', to: '2026-03-01' }, atHour(999));
+    const audit = await readClusterAudit(writer, 'prod', period, atHour(999), undefined, 2);
+    expect(audit).toMatchObject({
+      omittedAccess: 3,
+      accessRecordedSince: new Date(+atHour(3) + 1).toISOString(),
+    });
+    expect(audit.access.filter(({ action }) => action === 'read').map(({ detail }) => detail)).toEqual([
+      '4'.repeat(2000),
+      '5'.repeat(2000),
+    ]);
+  });
+
   it('stays the same after prune has deleted the snapshots and the reports are gone', async () => {
     const { clock, storage, cluster, backUp, readAudit } = await createCluster();
     let beforePrune;

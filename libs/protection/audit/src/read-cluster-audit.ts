@@ -4,6 +4,7 @@ import {
   getTaskResultType,
   isRefusedObjectError,
   type JournalEntry,
+  type JournalObject,
   listClusterObjects,
   listJournal,
   readBackupEvidence,
@@ -19,7 +20,7 @@ import { type ClusterAudit } from './audit-schema.ts';
 import { INCIDENT_ENTRY, joinIncidentEntries } from './incidents.ts';
 import { measureWithin, type Period, toTimestamp } from './periods.ts';
 import { assessRpo, findCountedPeriod } from './rpo-history.ts';
-import { describePolicyEntries, readActions } from './read-actions.ts';
+import { describePolicyEntries, readActions, splitNewestActions } from './read-actions.ts';
 import { isKlosetError } from '@etcd-kloset/errors';
 
 /** The lock extensions before a period that are read, because one of them covers its beginning. */
@@ -29,6 +30,7 @@ const EARLIER_LOCK_RESULTS = 10;
  * Reads the audit report of one cluster. It needs no owner key, and writes nothing.
  *
  * @param copies opens the cluster in each further store that has it, by the store's name
+ * @param maxActions how many of the newest actions are read from each store
  * @throws StorageError of the cluster's own store
  */
 export async function readClusterAudit(
@@ -37,6 +39,7 @@ export async function readClusterAudit(
   period: Period,
   now: Date,
   copies: ReadonlyMap<string, () => Promise<Cluster>> = new Map(),
+  maxActions = Infinity,
 ): Promise<ClusterAudit> {
   const listing = await listClusterObjects(cluster);
   // The journal is listed second, because a prune stores the evidence before it deletes the records.
@@ -44,10 +47,20 @@ export async function readClusterAudit(
   const isInPeriod = ({ time }: { readonly time: Date | string }): boolean =>
     +new Date(time) >= period.start && +new Date(time) < period.end;
   const earlierLockResults = journal.filter(({ type, time }) => type === 'locks' && +time < period.start);
+  const omitted = { count: 0, untilMs: -Infinity };
+  const readNewestActions = (
+    from: Cluster,
+    objects: readonly JournalObject[],
+  ): ReturnType<typeof readActions> => {
+    const { newest, older } = splitNewestActions(objects.filter(isInPeriod), maxActions);
+    omitted.count += older.length;
+    omitted.untilMs = Math.max(omitted.untilMs, +(older.at(-1)?.time ?? -Infinity) + 1);
+    return readActions(from, newest);
+  };
   const [evidence, policy, actions, incidents, locks] = await Promise.all([
     readBackupEvidence(cluster, listing, journal, new Date(period.start)),
     readPolicy(cluster, journal),
-    readActions(cluster, journal.filter(isInPeriod)),
+    readNewestActions(cluster, journal),
     readJournalEntries(cluster, INCIDENT_ENTRY, journal),
     readJournalEntries(cluster, getTaskResultType('locks'), [
       ...earlierLockResults.slice(-EARLIER_LOCK_RESULTS),
@@ -62,7 +75,7 @@ export async function readClusterAudit(
       const copy = await open();
       const copyJournal = await listJournal(copy, { includeHidden: true });
       const own = copyJournal.filter(({ id }) => !seenIds.has(id));
-      const { entries, rejected } = await readActions(copy, own.filter(isInPeriod));
+      const { entries, rejected } = await readNewestActions(copy, own);
       actions.entries.push(...entries);
       actions.rejected.push(...rejected);
       const reports = { ...(await listClusterObjects(copy)), snapshots: [] };
@@ -85,8 +98,11 @@ export async function readClusterAudit(
   );
   const retiredAtMs = findEarliest([retirement.time]);
   const firstMonitoredPolicy = history.find((entry) => (entry.policy?.managedBy ?? 'cli') !== 'cli');
-  const findRecordingStart = (times: readonly (Date | undefined)[]): string | null => {
-    const startMs = Math.max(findEarliest(times), +now - JOURNAL_RETENTION_MS, period.start);
+  const findRecordingStart = (
+    times: readonly (Date | undefined)[],
+    notBeforeMs = -Infinity,
+  ): string | null => {
+    const startMs = Math.max(findEarliest(times), +now - JOURNAL_RETENTION_MS, period.start, notBeforeMs);
     return startMs < period.end ? toTimestamp(startMs) : null;
   };
   const rpoEvidence = {
@@ -120,7 +136,8 @@ export async function readClusterAudit(
       ({ since, endedAt }) =>
         Date.parse(since) < period.end && (endedAt === null || Date.parse(endedAt) >= period.start),
     ),
-    accessRecordedSince: findRecordingStart([journal[0]?.time]),
+    accessRecordedSince: findRecordingStart([journal[0]?.time], omitted.untilMs),
+    ...(omitted.count > 0 && { omittedAccess: omitted.count }),
     access: [
       ...[...actions.entries, ...describePolicyEntries(history).filter(isInPeriod)].map(
         ({ time, actor, signer, body }) => ({

@@ -1,7 +1,7 @@
 /* The part of a reading that says what has recently been done with a cluster's backups. The API derives events from it. */
 import { isDrillReport } from '@etcd-kloset/drill';
 import {
-  ACCESS_ENTRY,
+  BRIEF_ACCESS_ENTRY,
   type Cluster,
   getTaskResultType,
   type JournalObject,
@@ -100,9 +100,9 @@ export async function addRestores(
   added: readonly JournalObject[],
 ): Promise<StoredResult[]> {
   const objects = added.filter(
-    ({ id, type }) => type === ACCESS_ENTRY.name && !results.some((each) => each.id === id),
+    ({ id, type }) => type === BRIEF_ACCESS_ENTRY.name && !results.some((each) => each.id === id),
   );
-  const { entries } = await readJournalEntries(cluster, ACCESS_ENTRY, objects.slice(-MAX_RESULTS));
+  const { entries } = await readJournalEntries(cluster, BRIEF_ACCESS_ENTRY, objects.slice(-MAX_RESULTS));
   const restores = entries
     .filter(({ body }) => body.action === 'restore' || body.action === 'recover')
     .map(({ id, time, actor, body }): StoredResult => ({

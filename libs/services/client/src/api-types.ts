@@ -2082,6 +2082,8 @@ export interface components {
         /** Format: date-time */
         to: string;
       } | null;
+      /** @description The entries before `accessRecordedSince` that did not fit. Request a shorter period for them. */
+      omittedAccess?: number;
       rpo: {
         /** @description The share of the time in which the RPO was either met or missed, rounded down. Null if there is no such time. */
         metPercent: number | null;
@@ -9180,7 +9182,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `auth.limited`, `auth.role-needed`. */
+      /** @description Forbidden: `auth.limited`, `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;
@@ -9440,7 +9442,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `auth.limited`, `auth.role-needed`. */
+      /** @description Forbidden: `auth.limited`, `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;
@@ -9715,7 +9717,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `auth.limited`, `auth.role-needed`. */
+      /** @description Forbidden: `auth.limited`, `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;
@@ -9989,7 +9991,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `auth.role-needed`. */
+      /** @description Forbidden: `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;
@@ -10281,7 +10283,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `key.needs-keeper`, `auth.role-needed`. */
+      /** @description Forbidden: `key.needs-keeper`, `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;
@@ -11315,7 +11317,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `auth.role-needed`. */
+      /** @description Forbidden: `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;
@@ -11425,7 +11427,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `auth.role-needed`. */
+      /** @description Forbidden: `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;
@@ -11686,7 +11688,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`. */
+      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;
@@ -13205,7 +13207,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `auth.role-needed`. */
+      /** @description Forbidden: `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;
@@ -13323,6 +13325,15 @@ export interface operations {
         headers: {
           /** @description `Bearer`. */
           'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `auth.over-quota`. */
+      403: {
+        headers: {
           [name: string]: unknown;
         };
         content: {
@@ -13778,7 +13789,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `auth.role-needed`. */
+      /** @description Forbidden: `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;
@@ -16082,7 +16093,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `key.needs-keeper`, `auth.role-needed`. */
+      /** @description Forbidden: `key.needs-keeper`, `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;
@@ -16885,7 +16896,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `key.needs-keeper`, `auth.role-needed`. */
+      /** @description Forbidden: `key.needs-keeper`, `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;

@@ -31,6 +31,7 @@ export {
 } from './rows/rows-by-key.ts';
 export {
   ACCESS_ENTRY,
+  BRIEF_ACCESS_ENTRY,
   readUidsDeletedByReverts,
   readUndoneEtcdClusters,
   recordAccess,

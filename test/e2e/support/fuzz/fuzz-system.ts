@@ -99,6 +99,7 @@ function buildConfiguration(
     api: {
       listen: { host: '127.0.0.1', port },
       rateLimit: { requestsPerMinute: 1_000_000, unauthenticatedPerMinute: 1_000_000 },
+      quotas: { writesPerDay: 1_000_000, clusters: 100_000 },
       keys: keys.map(({ name, role, hash }) => ({
         name,
         role,

@@ -139,6 +139,7 @@ export const requestBackup = defineRoute({
       .meta({ description: 'A new random value for each backup, such as a UUID.' }),
   }),
   body: { schema: backupRequestSchema, optional: true, example: { labels: { reason: 'before-upgrade' } } },
+  hasQuota: true,
   answers: {
     200: {
       description:
@@ -226,6 +227,7 @@ export const retryJob = defineRoute({
   role: 'operator',
   audit: { exempt: 'The snapshot records its requesters, and the audit report lists them.' },
   params: jobParams,
+  hasQuota: true,
   answers: {
     202: {
       description: 'The backup that was queued or joined.',

@@ -319,6 +319,7 @@ export const createCluster = defineRoute({
   role: 'admin',
   audit: [{ action: 'cluster', detail: 'registered' }],
   body: { schema: newClusterSchema, example: { name: 'prod-1', ...example } },
+  hasQuota: true,
   answers: {
     201: { description: 'The registered cluster.', schema: clusterSchema, headers: { ...location, ...etag } },
   },
@@ -354,6 +355,7 @@ export const putCluster = defineRoute({
   params: clusterParams,
   headers: z.object({ 'if-match': ifMatch, 'if-none-match': ifNoneMatch }),
   body: { schema: clusterChangeSchema, example, extraBytes: 2 * MAX_ATTACHMENT_BYTES },
+  hasQuota: true,
   answers: {
     200: { description: 'The updated cluster.', schema: clusterSchema, headers: etag },
     201: { description: 'The registered cluster.', schema: clusterSchema, headers: { ...location, ...etag } },
@@ -389,6 +391,7 @@ export const patchCluster = defineRoute({
     example: { schedule: { cron: '47 * * * *' } },
     extraBytes: 2 * MAX_ATTACHMENT_BYTES,
   },
+  hasQuota: true,
   answers: { 200: { description: 'The updated cluster.', schema: clusterSchema, headers: etag } },
   problems: putCluster.problems,
 });

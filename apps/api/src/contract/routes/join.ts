@@ -134,6 +134,7 @@ export const joinCluster = defineRoute({
     example: { ...example, digest: 'c0ffee', credentials: { ca: 'PEM', cert: 'PEM', key: 'PEM' } },
     extraBytes: MAX_JOINED_HOST_FILES_BYTES + 128 * 1024,
   },
+  hasQuota: true,
   answers: { 200: { description: 'The definition is stored.', schema: updateResultSchema } },
   problems: [
     ...checkJoin.problems,

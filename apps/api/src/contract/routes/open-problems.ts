@@ -119,6 +119,7 @@ export const confirmIncidents = defineRoute({
       .meta({ id: 'Confirmation' }),
     example: { incidents: ['deletion/2026-11-24T19:31/81734/1#412'] },
   },
+  hasQuota: true,
   answers: orderResponses,
   problems: [
     'cluster.unknown',
@@ -168,6 +169,7 @@ export const reportProblems = defineRoute({
     example: { items: [] },
     extraBytes: 1024 * 1024,
   },
+  hasQuota: true,
   answers: { 204: { description: 'The report is stored.' } },
   problems: ['redis.unreachable', 'redis.full'],
 });

@@ -119,6 +119,7 @@ export const pinSnapshot = defineRoute({
   params: snapshotParams,
   query: z.strictObject(scopeFields),
   body: { schema: pinRequestSchema, optional: true, example: { until: '2027-12-31T00:00:00Z' } },
+  hasQuota: true,
   answers: orderResponses,
   problems: ORDER_PROBLEMS,
 });
@@ -132,6 +133,7 @@ export const unpinSnapshot = defineRoute({
   audit: { exempt: 'The entry of the pin names the caller.' },
   params: snapshotParams,
   query: z.strictObject(scopeFields),
+  hasQuota: true,
   answers: orderResponses,
   problems: ORDER_PROBLEMS,
 });

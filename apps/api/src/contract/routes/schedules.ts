@@ -73,6 +73,7 @@ export const pauseSchedule = defineRoute({
   description: 'The pause is saved in the cluster’s definition, so it survives a restart.',
   ...pauseResumeRouteFields,
   audit: [{ action: 'cluster', detail: 'paused the schedule' }],
+  hasQuota: true,
 });
 
 export const resumeSchedule = defineRoute({
@@ -80,4 +81,5 @@ export const resumeSchedule = defineRoute({
   summary: 'Resume a cluster’s schedule',
   ...pauseResumeRouteFields,
   audit: [{ action: 'cluster', detail: 'resumed the schedule' }],
+  hasQuota: true,
 });

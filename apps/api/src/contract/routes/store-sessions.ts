@@ -299,6 +299,7 @@ export const recordStoreAccess = defineRoute({
     example: { action: 'restore', detail: 'snapshot file', revision: 81_734 },
     extraBytes: MAX_DELETED_UIDS * 40,
   },
+  hasQuota: true,
   answers: { 200: { description: 'The entry is in the journal.', schema: entrySchema } },
   problems: [...SESSION_PROBLEMS, 'storage.denied', 'storage.full', 'storage.read-only'],
 });

@@ -1,6 +1,6 @@
 /* `restore`, `recover` and the API record in the journal which restore point they have handed out. */
 import {
-  ACCESS_ENTRY,
+  BRIEF_ACCESS_ENTRY,
   type Cluster,
   ignoreObjectError,
   listJournal,
@@ -36,7 +36,7 @@ export async function findRecordedRestore(
 ): Promise<RecordedRestore | undefined> {
   const since = new Date(Date.parse(previous.time) - MAX_RECORD_AGE_MS);
   const journal = await tolerateDeniedJournal(cluster, listJournal(cluster, { since }));
-  const restores = (await readJournalEntries(cluster, ACCESS_ENTRY, journal)).entries.filter(
+  const restores = (await readJournalEntries(cluster, BRIEF_ACCESS_ENTRY, journal)).entries.filter(
     ({ body }) => RESTORE_ACTIONS.includes(body.action) && body.snapshot !== undefined,
   );
   const distinct = new Map(

@@ -78,6 +78,7 @@ describe('a configuration', () => {
         openid: undefined,
         sessionLifetime: 43_200_000,
         rateLimit: { requestsPerMinute: 600, unauthenticatedPerMinute: 30 },
+        quotas: { writesPerDay: 5000, clusters: 1000 },
         bodyLimit: 256 * 1024,
         storeScan: 60_000,
         storeListings: 5,

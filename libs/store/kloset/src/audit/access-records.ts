@@ -1,7 +1,7 @@
 /* Records who used a cluster's backups, or changed its definition or keys. */
 import { describeError } from '@etcd-kloset/errors';
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import type * as z from 'zod';
+import * as z from 'zod';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { type AccessRecord, accessSchema } from '../format/access-record.ts';
 import {
@@ -19,6 +19,19 @@ import { appendWithDeadline } from './append-with-deadline.ts';
 export const ACCESS_ENTRY: JournalEntryType<z.infer<typeof accessSchema>> = {
   name: 'access',
   schema: accessSchema,
+};
+
+const MAX_BRIEF_TEXT_LENGTH = 2000;
+
+/** The copy frees the original, which a slice would keep in memory. */
+const briefText = z
+  .string()
+  .overwrite((text) => Buffer.from(text.slice(0, MAX_BRIEF_TEXT_LENGTH)).toString());
+
+/** Reads access entries without the deleted UIDs and without long texts, so that each needs little memory. */
+export const BRIEF_ACCESS_ENTRY: JournalEntryType<Omit<z.infer<typeof accessSchema>, 'deletedUids'>> = {
+  name: ACCESS_ENTRY.name,
+  schema: accessSchema.omit({ deletedUids: true }).extend({ detail: briefText }),
 };
 
 interface AccessRecorder {
@@ -81,7 +94,7 @@ export async function readUndoneEtcdClusters(cluster: Cluster, since: Date): Pro
     cluster,
     listJournal(cluster, { since: new Date(+since - JOURNAL_TOLERANCE_MS) }),
   );
-  const { entries } = await readJournalEntries(cluster, ACCESS_ENTRY, journal);
+  const { entries } = await readJournalEntries(cluster, BRIEF_ACCESS_ENTRY, journal);
   return new Set(entries.flatMap(({ body }) => body.undoneEtcdCluster ?? []));
 }
 

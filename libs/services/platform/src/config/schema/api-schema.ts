@@ -163,6 +163,17 @@ export const apiSchema = z
       })
       .prefault({})
       .meta({ description: 'Requests over a limit are answered with 429.' }),
+    quotas: z
+      .strictObject({
+        writesPerDay: integerSchema(1, 100_000_000)
+          .prefault(5000)
+          .meta({ description: 'The writes of one key for one cluster. Each 10 KiB counts as a write.' }),
+        clusters: integerSchema(1, 1_000_000)
+          .prefault(1000)
+          .meta({ description: 'The clusters that a key with a label limit may have.' }),
+      })
+      .prefault({})
+      .meta({ description: 'Requests over a quota are answered with 403.' }),
     bodyLimit: byteSizeSchema('1KiB', '10MiB')
       .prefault('256KiB')
       .meta({ description: 'The maximum size of a request body.' }),
