@@ -15,7 +15,11 @@ import { type keysAddOptions, type keysListOptions } from '../commands/keys.ts';
 import { inspectKeyFile } from '../store/key-files.ts';
 import { formatTime, formatCountWithNoun } from '../output/format.ts';
 import { formatTable } from '../output/table.ts';
-import { buildStoreOpeningOptions, formatStoreIdAdvice } from '../store/store-identity.ts';
+import {
+  verifyStoreIdentity,
+  buildStoreOpeningOptions,
+  formatStoreIdAdvice,
+} from '../store/store-identity.ts';
 import { openMasterKeysAsOwner } from '../store/open-keys-from-options.ts';
 import {
   buildNotPostQuantumWarning,
@@ -39,7 +43,9 @@ export const keysList: Action<typeof keysListOptions> = async ({ options, enviro
     options.store,
     { report, signal, retryTimeoutMs: options.retryTimeout },
     async (storage) => {
-      const store = await openStore(storage, buildStoreOpeningOptions(storage, { environment, report }));
+      const expected = { storeId: options.storeId, environment, report };
+      const store = await openStore(storage, buildStoreOpeningOptions(storage, expected));
+      await verifyStoreIdentity(store, expected);
       const keyFiles = (await readKeyFiles(storage, signal)).map(inspectKeyFile);
       const epochs = keyFiles.flatMap(({ epoch }) => (epoch === undefined ? [] : [epoch]));
       return { files: keyFiles, begun: await readEpochStartTimes(store, epochs) };
