@@ -65,6 +65,9 @@ await describeWith(requireRedis(), 'the quotas of a key', (program) => {
     for (const id of [3, 4]) await call(api, 'putCluster', 201, register(id));
     await retire(3);
     expect((await call(api, 'putCluster', 403, register(5))).body.detail).toContain('4 new clusters');
+    const { client, prefix } = api.boot.redis;
+    const hashes = await client.keys(`${prefix}:*first-seen*`);
+    expect(await client.hmget(hashes[0]!, 'green-4', 'green-5')).toEqual([expect.any(String), null]);
   });
 
   it('refuse large records, and combine further audit entries without refusing a session', async () => {
@@ -88,6 +91,12 @@ await describeWith(requireRedis(), 'the quotas of a key', (program) => {
     expect(
       items[0]!.access.filter(({ actor }) => actor === 'red-operator').map(({ detail }) => detail),
     ).toEqual(['revert', 'revert', 'revert', expect.stringContaining('over the daily quota')]);
+  });
+
+  it('limit drills', async () => {
+    const request = { key: 'operator', params: { cluster: 'red-2' } } as const;
+    for (let count = 0; count < WRITES_PER_DAY; count++) await call(api, 'drillCluster', 202, request);
+    expect(await call(api, 'drillCluster', 403, request)).toMatchObject(OVER_QUOTA);
   });
 
   it('limit the sources of reported problems', async () => {

@@ -102,6 +102,12 @@ await describeWith(requireMinio(), 'if the bucket refuses objects of one cluster
   describe.each(Object.entries(FAULTS).slice(1))('%s,', (_, pattern) => {
     beforeAll(() => refuse(pattern));
 
+    it('forget applies the rules of the other cluster, and fails', async () => {
+      const { code, stdout } = await run('forget', '--json');
+      expect(code).toBe(1);
+      expect((JSON.parse(stdout) as { clusters: unknown[] }).clusters).toMatchObject([{ cluster: 'other' }]);
+    });
+
     it('prune finishes the other cluster, and fails', async () => {
       const { code, stdout } = await run('prune', '--json');
       const { clusters } = JSON.parse(stdout) as { clusters: { cluster: string; stopped: unknown }[] };

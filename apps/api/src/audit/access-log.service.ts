@@ -6,7 +6,7 @@ import { REDIS, RedisMonitor, withRedisTimeout } from '../redis/redis-monitor.ts
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { type UsedBackup } from '../request-access.ts';
-import { measureJsonBytes, WriteQuotaService } from '../quotas/write-quota.service.ts';
+import { computeWriteCost, WriteQuotaService } from '../quotas/write-quota.service.ts';
 
 const SESSION_MS = 15 * 60_000;
 const OVER_QUOTA_DETAIL =
@@ -69,7 +69,7 @@ export class AccessLogService {
     const { cluster, store } = backup;
     const { action } = record;
     return this.quotas.spendOrElse(
-      { kind: 'audit entries', caller: actor, cluster, bytes: measureJsonBytes(record) },
+      { kind: 'audit entries', caller: actor, cluster, cost: computeWriteCost(record) },
       () => this.#append(actor, backup, record),
       () => {
         this.log(actor, { ...backup, ...record });

@@ -18,7 +18,7 @@ import { listJobs } from './job-list.ts';
 import { type FoundJob, findJob, noSuchJobError, describeJob } from './job-view.ts';
 import { verifyResultsAgainstIndex } from './verify-job-results.ts';
 import { noteUsedBackup } from '../request-access.ts';
-import { measureJsonBytes, WriteQuotaService } from '../quotas/write-quota.service.ts';
+import { computeWriteCost, WriteQuotaService } from '../quotas/write-quota.service.ts';
 
 /** Requests, lists, cancels and retries backup jobs on behalf of a caller. */
 @Injectable()
@@ -127,7 +127,7 @@ export class BackupsService {
         kind: 'backup requests',
         caller: caller.name,
         cluster: cluster.name,
-        bytes: measureJsonBytes(options),
+        cost: computeWriteCost(options),
       },
       () => requestBackup(this.redis, this.queues, caller, cluster, options),
     );

@@ -8,7 +8,7 @@ import {
 import { Inject, Injectable } from '@nestjs/common';
 import { ApiError } from '../api-error.ts';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
-import { measureJsonBytes, WriteQuotaService } from '../quotas/write-quota.service.ts';
+import { computeWriteCost, WriteQuotaService } from '../quotas/write-quota.service.ts';
 
 /** Listing a large fleet for each of many registrations would be slow, so a list of this age is counted first. */
 const LIST_MAX_AGE_MS = 10_000;
@@ -28,12 +28,13 @@ export class ClusterQuotasService {
     write: () => Promise<Result>,
   ): Promise<Result> {
     // Every version of a definition has its own copy of the attachments.
-    const bytes = (existing?.storedSecrets?.attachments ?? []).reduce(
-      (sum, { size }) => sum + size,
-      measureJsonBytes(definition),
+    const attachments = existing?.storedSecrets?.attachments ?? [];
+    const cost = computeWriteCost(
+      definition,
+      attachments.reduce((sum, { size }) => sum + size, 0),
     );
     const change = (): Promise<Result> =>
-      this.writes.spend({ kind: 'changes', caller: caller.name, cluster: definition.name, bytes }, write);
+      this.writes.spend({ kind: 'changes', caller: caller.name, cluster: definition.name, cost }, write);
     if (existing !== undefined || caller.clusters === undefined) return change();
     await this.#requireBelowClusterQuota(caller, definition.name);
     // A retired cluster keeps its folder, so new names are limited too.

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isKlosetError } from '@etcd-kloset/errors';
 import { ClusterSchedule, emitEvent, keys, orRedisError, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import {
   BOOT,
@@ -35,6 +36,7 @@ import { ClusterViewService } from './cluster-view.service.ts';
 import { findDefinitionWarnings } from './definition-warnings.ts';
 import { applyMergePatch } from './merge-patch.ts';
 import { ClusterEvidenceService } from '../problems/cluster-evidence.service.ts';
+import { discardRegistration } from '../problems/cluster-records.ts';
 import { AccessLogService } from '../audit/access-log.service.ts';
 import { noteAccess, noteUsedBackup } from '../request-access.ts';
 import { describeDefinitionChange, findStateChange } from './describe-change.ts';
@@ -43,6 +45,13 @@ import { findExpiryTime } from '@etcd-kloset/retention';
 
 /** All replicas see a changed file within this time. */
 const RELOAD_SPREAD_MS = 10 * 60_000;
+
+const REFUSALS_OF_DEFINITIONS = [
+  'auth.over-quota',
+  'cluster.credentials-required',
+  'cluster.invalid',
+  'store.bad-definition',
+];
 
 /** Registers, changes, lists and removes clusters and their schedules. */
 @Injectable()
@@ -131,16 +140,23 @@ export class ClustersService {
       await this.evidence.recordRegistration(definition);
     // Expecting the version that was checked above detects a concurrent change.
     const { secretsFolder, clusters } = principal;
-    const cluster = await this.quotas.save(principal, definition, existingCluster, () =>
-      this.redisMonitor.runIfAvailable(() =>
-        this.boot.registry.save(
-          definition,
-          expectedVersion ?? existingCluster?.version ?? 'new',
-          { secretsFolder, clusters },
-          hostFiles,
+    const cluster = await this.quotas
+      .save(principal, definition, existingCluster, () =>
+        this.redisMonitor.runIfAvailable(() =>
+          this.boot.registry.save(
+            definition,
+            expectedVersion ?? existingCluster?.version ?? 'new',
+            { secretsFolder, clusters },
+            hostFiles,
+          ),
         ),
-      ),
-    );
+      )
+      .catch(async (error: unknown) => {
+        // Refused registrations cost no quota, so they must not accumulate in Redis.
+        if (isNew && isKlosetError(error) && REFUSALS_OF_DEFINITIONS.includes(error.code))
+          await discardRegistration(this.redis, name);
+        throw error;
+      });
     noteUsedBackup({ cluster: name, store });
     noteAccess({ details: { cluster: describeDefinitionChange(existingCluster, cluster) } });
     await this.#emitChange(

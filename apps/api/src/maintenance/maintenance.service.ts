@@ -24,6 +24,10 @@ import { RedisMonitor } from '../redis/redis-monitor.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { RunHistoryService } from '../store-index/run-history.service.ts';
 import { noteUsedBackup } from '../request-access.ts';
+import { WriteQuotaService } from '../quotas/write-quota.service.ts';
+
+/** A cluster has only one queued drill of its newest write, but each other restore point can add one. */
+const RESTORE_POINT_DRILL_COST = 100;
 
 /** Queues prunes, checks and drills, and reports their status. */
 @Injectable()
@@ -36,6 +40,7 @@ export class MaintenanceService {
   @Inject(InventoryService) private readonly inventory!: InventoryService;
   @Inject(ReadingsService) private readonly readings!: ReadingsService;
   @Inject(RestorePointsService) private readonly restorePoints!: RestorePointsService;
+  @Inject(WriteQuotaService) private readonly quotas!: WriteQuotaService;
 
   /** Queues a prune or a check ahead of its schedule. */
   async queueTask(store: string, task: StoreTask, requestedBy: string): Promise<MaintenanceView> {
@@ -76,10 +81,13 @@ export class MaintenanceService {
       ...(restorePoint && { moment: restorePoint }),
       requestedBy: caller.name,
     } as const;
-    const state = await this.redisMonitor.runIfAvailable(async () => {
-      await addUniqueJob(queue, drillJobId, drillJobData);
-      return orRedisError(queue.getJobState(drillJobId));
-    });
+    const cost = restorePoint === undefined ? 1 : RESTORE_POINT_DRILL_COST;
+    const state = await this.quotas.spend({ kind: 'changes', caller: caller.name, cluster, cost }, () =>
+      this.redisMonitor.runIfAvailable(async () => {
+        await addUniqueJob(queue, drillJobId, drillJobData);
+        return orRedisError(queue.getJobState(drillJobId));
+      }),
+    );
     return { state: state === 'active' ? 'running' : 'queued' };
   }
 

@@ -47,6 +47,11 @@ export async function recordJoinConfirmation({ client, prefix }: RedisHandle, na
   await orRedisError(client.hset(keys.schedule(prefix, JOIN_CONFIRMED), name, Date.now()));
 }
 
+/** Removes what {@link recordRegistration} has written for a name whose registration was then refused. */
+export async function discardRegistration({ client, prefix }: RedisHandle, name: string): Promise<void> {
+  await orRedisError(client.hdel(keys.schedule(prefix, FIRST_SEEN), name));
+}
+
 /** Starts the first RPO period of a cluster, and discards the state of an earlier cluster with its name. */
 export async function recordRegistration(
   { client, prefix }: RedisHandle,

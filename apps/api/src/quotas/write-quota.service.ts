@@ -15,7 +15,8 @@ export interface Write {
   readonly caller: string;
   /** Undefined for `new clusters`. */
   readonly cluster?: string | undefined;
-  readonly bytes?: number | undefined;
+  /** How many writes it counts as. Default: 1. */
+  readonly cost?: number | undefined;
 }
 
 /**
@@ -51,13 +52,12 @@ export class WriteQuotaService {
   }
 
   async spendOrElse<Result>(
-    { kind, caller, cluster, bytes = 0 }: Write,
+    { kind, caller, cluster, cost = 1 }: Write,
     work: () => Promise<Result>,
     onOverQuota: (renewsAt: Date) => Promise<Result>,
   ): Promise<Result> {
     const limiter = this.#getLimiter();
     const key = JSON.stringify([kind, caller, cluster]);
-    const cost = Math.max(1, Math.ceil(bytes / BYTES_PER_WRITE));
     const { consumedPoints, msBeforeNext } = await limiter.penalty(key, cost);
     if (consumedPoints > this.#writesPerDay) {
       await limiter.reward(key, cost);
@@ -74,11 +74,11 @@ export class WriteQuotaService {
     }
   }
 
-  #overQuotaError({ kind, cluster }: Write, renewsAt: Date): ApiError {
+  #overQuotaError({ kind, cluster, cost = 1 }: Write, renewsAt: Date): ApiError {
     const scope = cluster === undefined ? '' : ` for the cluster ${JSON.stringify(cluster)}`;
     return new ApiError(
       'auth.over-quota',
-      `This request would exceed your key's quota of ${this.#writesPerDay} ${kind} a day${scope}. Each 10 KiB counts as one.`,
+      `This request would exceed your key's quota of ${this.#writesPerDay} ${kind} a day${scope}.${cost === 1 ? '' : ` It counts as ${cost}.`}`,
       {
         advice: `Use another key, or wait until ${renewsAt.toISOString()}. The platform team can raise api.quotas.writesPerDay.`,
       },
@@ -86,7 +86,7 @@ export class WriteQuotaService {
   }
 }
 
-/** The size of a request's content, for {@link Write.bytes}. */
-export function measureJsonBytes(content: unknown): number {
-  return Buffer.byteLength(JSON.stringify(content ?? null));
+/** Returns the {@link Write.cost} of storing some content as JSON, together with `extraBytes`. */
+export function computeWriteCost(content: object, extraBytes = 0): number {
+  return Math.ceil((Buffer.byteLength(JSON.stringify(content)) + extraBytes) / BYTES_PER_WRITE);
 }

@@ -25,7 +25,7 @@ import type * as routes from '../contract/routes/store-sessions.ts';
 import { noteAccess, noteUsedBackup } from '../request-access.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findIndexedCluster } from '../store-index/store-state.ts';
-import { measureJsonBytes, WriteQuotaService } from '../quotas/write-quota.service.ts';
+import { computeWriteCost, WriteQuotaService } from '../quotas/write-quota.service.ts';
 
 /** One entry in the audit trail covers the reads of this long. */
 const SESSION_MS = HOUR_MS;
@@ -109,7 +109,7 @@ export class StoreSessionsService {
     // A revert trusts only the owner's list of deleted objects. Every other entry is written without a signature.
     const ring = deletedUids === undefined ? { ...cluster.ring, role: 'writer' as const } : cluster.ring;
     return this.quotas.spend(
-      { kind: 'audit entries', caller: caller.name, cluster: cluster.name, bytes: measureJsonBytes(record) },
+      { kind: 'audit entries', caller: caller.name, cluster: cluster.name, cost: computeWriteCost(record) },
       () => appendWithDeadline({ ...cluster, ring }, ACCESS_ENTRY, { ...record, session: id }, caller.name),
     );
   }

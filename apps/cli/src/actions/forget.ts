@@ -4,6 +4,7 @@ import {
   withSharedChangeLogReads,
   findSnapshot,
   type KeyRing,
+  mapReadableClusters,
   requireKnownClusterName,
   type RetentionRules,
   selectClusters,
@@ -78,7 +79,9 @@ export const forget: Action<typeof forgetOptions> = async (invocation) => {
 };
 
 async function requireStoredPolicy(clusters: readonly Cluster[]): Promise<void> {
-  for (const cluster of clusters) if ((await readPolicy(cluster)).policy !== undefined) return;
+  const hasPolicy = async (cluster: Cluster): Promise<boolean> =>
+    (await readPolicy(cluster)).policy !== undefined;
+  if ((await mapReadableClusters(clusters, hasPolicy, () => true)).includes(true)) return;
   throw new UsageError(
     'No rule says which snapshots to keep.',
     'Give a retention rule, such as --keep-daily 14, or store one with `etcd-kloset policy set`.',
@@ -227,21 +230,27 @@ async function forgetByRules(
 ): Promise<ExitCode> {
   const { options, sourceOf, report, signal } = invocation;
   const labels = Object.fromEntries(options.label);
-  const plans: ForgetPlan[] = [];
   const clusters = await selectClusters(store, ring, options.cluster);
   if (rules === undefined) await requireStoredPolicy(clusters);
-  for (const cluster of clusters) {
-    const planOptions = {
-      overrides: toPolicyOverrides({ options, sourceOf }),
-      labels,
-      isFollowedByPrune: options.prune,
-      signal,
-    };
-    plans.push(await planForget(cluster, planOptions));
-  }
-  const areAllPlansUnobstructed = plans.every(
-    ({ anomaly, unreadable }) => anomaly === undefined && unreadable.length === 0,
+  const planOptions = {
+    overrides: toPolicyOverrides({ options, sourceOf }),
+    labels,
+    isFollowedByPrune: options.prune,
+    signal,
+  };
+  const skipCluster = (_: unknown, { message }: Error): ForgetPlan[] => {
+    report.warn(`retention was not applied to one cluster: ${message}`);
+    return [];
+  };
+  const plansByCluster = await mapReadableClusters(
+    clusters,
+    async (cluster) => [await planForget(cluster, planOptions)],
+    skipCluster,
   );
+  const plans = plansByCluster.flat();
+  const areAllPlansUnobstructed =
+    plansByCluster.length === plans.length &&
+    plans.every(({ anomaly, unreadable }) => anomaly === undefined && unreadable.length === 0);
   if (
     options.label.length > 0 &&
     areAllPlansUnobstructed &&
@@ -261,8 +270,8 @@ async function forgetByRules(
   );
   await confirmOverrulings(invocation, store, ring, overrulings);
   const forgottenIdsByPlan = new Map<ForgetPlan, readonly string[]>();
-  let isViolated = false;
-  for (const plan of plans) {
+  const violatedPlans: ForgetPlan[] = [];
+  const applyPlan = async (plan: ForgetPlan): Promise<ForgetPlan[]> => {
     forgottenIdsByPlan.set(
       plan,
       options.dryRun === true ? [] : await runRetentionTask(plan, report.warn, signal),
@@ -271,29 +280,32 @@ async function forgetByRules(
     const overrulesOwner = violatesPolicy(plan);
     if (overrulesOwner && options.dryRun === true) warnAboutProtectedSnapshots(plan.overruledIds, report);
     const { incidents } = overrulesOwner ? await reviewHistory(plan.cluster) : plan;
-    if (warnAboutViolations(incidents, report)) isViolated = true;
-  }
+    if (warnAboutViolations(incidents, report)) violatedPlans.push(plan);
+    return [plan];
+  };
+  const appliedPlans = (await mapReadableClusters(plans, applyPlan, skipCluster)).flat();
   const pruneResult = await pruneIfRequested({ options, sourceOf }, store, ring, report, signal);
   for (const { cluster } of overrulingPlans) await noteUndoCommand(invocation, cluster);
   // --json: with --keep options
   report.answer(
     {
       dryRun: options.dryRun === true,
-      clusters: plans.map((plan) => toForgetPlanDocument(plan, forgottenIdsByPlan.get(plan)!)),
+      clusters: appliedPlans.map((plan) => toForgetPlanDocument(plan, forgottenIdsByPlan.get(plan)!)),
       prune: pruneResult?.document ?? null,
     },
     () =>
       [
-        formatDecisions(plans),
-        ...(options.dryRun === true ? plans : []).flatMap((plan) =>
+        formatDecisions(appliedPlans),
+        ...(options.dryRun === true ? appliedPlans : []).flatMap((plan) =>
           formatLostPeriodsOfCluster(getClusterName(plan), plan.listLostPeriods()),
         ),
-        formatSummary(plans, options.dryRun === true),
+        formatSummary(appliedPlans, options.dryRun === true),
         ...(pruneResult?.lines ?? []),
       ].join('\n'),
     () => (pruneResult?.lines ?? []).join('\n'),
   );
-  return areAllPlansUnobstructed && !isViolated ? (pruneResult?.exitCode ?? 0) : 1;
+  const isComplete = areAllPlansUnobstructed && appliedPlans.length === plans.length;
+  return isComplete && violatedPlans.length === 0 ? (pruneResult?.exitCode ?? 0) : 1;
 }
 
 async function pruneIfRequested(

@@ -10552,7 +10552,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`. */
+      /** @description Forbidden: `key.needs-owner`, `auth.role-needed`, `auth.over-quota`. */
       403: {
         headers: {
           [name: string]: unknown;

@@ -167,6 +167,7 @@ export const drillCluster = defineRoute({
     'A `drill-worker` restores the snapshot, starts a local etcd on it, and verifies its contents. It then emits `drill.passed` or `drill.failed` and updates the cluster’s `status.drill`. A drill of a restore point only emits the event, which includes the `revision`.',
   role: 'operator',
   audit: [{ action: 'task', detail: 'requested a drill' }],
+  hasQuota: true,
   params: clusterParams,
   query: z.strictObject({
     store: store.optional().meta({ description: 'Default: the cluster’s own store.' }),
