@@ -1,3 +1,5 @@
+import { buildS3Policy } from '@etcd-kloset/storage/s3-access';
+import { addMinioUser } from './support/minio.ts';
 import { writeMarker } from './support/recovery.ts';
 import { callServices, FLEET_STORE, listOpenedProblems, startServices } from './support/services.ts';
 import { installRelease, prepareRelease, runAsOperator } from './support/single-cluster.ts';
@@ -29,9 +31,12 @@ describe('a cluster that the services cannot reach', () => {
     await installRelease(desk, 'archive');
     await controlPlanes[0]!.sh(`iptables -I INPUT -s ${desk.address} -p tcp --dport 2379 -j DROP`);
     const storeId = await startServices(getCluster());
+    const policy = buildS3Policy(FLEET_STORE, { locks: true, deletes: false });
+    const variables = await addMinioUser(getCluster().hosts, 'fleet-hosts', JSON.stringify(policy));
+    await desk.sh('umask 077; cat >fleet-hosts.env', variables.join('\n'));
     await runAsOperator(
       desk,
-      `etcd-kloset setup --ssh cp1 --store '${FLEET_STORE}' --store-id ${storeId} --cluster edge --key-file writer.key --interval 10s --yes`,
+      `etcd-kloset setup --ssh cp1 --store '${FLEET_STORE}' --store-id ${storeId} --cluster edge --key-file writer.key --host-credentials fleet-hosts.env --interval 10s --yes`,
     );
     const listNames = async (): Promise<string[]> =>
       (await callApi<{ items: { name: string }[] }>('GET', '/clusters')).items.map(({ name }) => name);

@@ -49,7 +49,7 @@ it('protects a cluster with an external etcd, and reads its encrypted Secrets af
 
   const { code, stdout: withoutKeys } = await tryInTerminal(
     desk,
-    `etcd-kloset setup --ssh cp7,cp6 ${STORE} --yes`,
+    `etcd-kloset setup --ssh cp7,cp6 ${STORE} --host-credentials hosts.json --yes`,
   );
   expect(code).toBe(1);
   expect(withoutKeys).toMatch(/warning +total loss +no backup has the keys of the encrypted Secrets/);
@@ -107,7 +107,10 @@ it("replaces a lost host of kubespray's layout, and the new host survives a rebo
   const [cp1, cp2] = await Promise.all([boot('cp1'), boot('cp2')]);
   await cp1.sh(installEtcd);
   await installLikeKubespray(desk, cp1);
-  const output = await runAsOperator(desk, `etcd-kloset setup --ssh cp1 ${STORE} --yes`);
+  const output = await runAsOperator(
+    desk,
+    `etcd-kloset setup --ssh cp1 ${STORE} --host-credentials hosts.json --yes`,
+  );
   expect(output.match(/ok +total loss/g)).toHaveLength(6);
   await runAsOperator(desk, await readFromSheet('rehearsal', '--ssh cp2'));
   await cp1.powerOff();

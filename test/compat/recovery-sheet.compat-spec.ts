@@ -125,8 +125,9 @@ await describeWith(
           );
           const store = `sftp://${user}@127.0.0.1:${port}${home}/prod?identity=~/nas/id&known-hosts=~/nas/hosts`;
           return {
-            words: ['--store', store, '--allow-delete'],
+            words: ['--store', store, '--host-credentials', 'hosts.key', '--allow-delete'],
             files: {
+              'desk/hosts.key': readFileSync(identityFile, 'utf8'),
               'nas/id': readFileSync(identityFile, 'utf8'),
               'nas/hosts': readFileSync(knownHostsFile, 'utf8'),
             },
@@ -141,7 +142,14 @@ await describeWith(
           const azurite = stopAfterRow(await AzuriteServer.start(azuriteProgram));
           await azurite.makeContainer('backups');
           return {
-            words: ['--store', azurite.url('backups', 'prod'), '--allow-delete'],
+            words: [
+              '--store',
+              azurite.url('backups', 'prod'),
+              '--host-credentials',
+              'hosts.key',
+              '--allow-delete',
+            ],
+            files: { 'desk/hosts.key': azurite.credentials.AZURE_STORAGE_KEY },
             secrets: { AZURE_STORAGE_KEY: azurite.credentials.AZURE_STORAGE_KEY },
           };
         },
@@ -164,10 +172,12 @@ await describeWith(
             words: [
               ...['--store', store, '--host-credentials', 'hosts.json', '--allow-delete'],
               ...['--second-store', `${secondStore}&profile=archive&chunk-class=GLACIER`],
+              ...['--second-store-credentials', 'archive.env'],
             ],
             secrets: minio.credentials,
             files: {
               ...files,
+              'desk/archive.env': 'AWS_ACCESS_KEY_ID=hosts\nAWS_SECRET_ACCESS_KEY=secret\n',
               '.aws/credentials': '[archive]\naws_access_key_id = archive\naws_secret_access_key = secret\n',
             },
             async loseFirstStore() {
@@ -345,7 +355,9 @@ await describeWith(
       if (row.repeatsSetup === true) {
         await type(`etcd-kloset setup ${target.join(' ')} --yes`, exported);
         expect(listCommands(readFileSync(path.join(desk, SHEET), 'utf8'))).toEqual(
-          listCommands(sheet.replaceAll('hosts.json', 'ACCESS_KEY_FILE')),
+          listCommands(
+            sheet.replaceAll('hosts.json', 'ACCESS_KEY_FILE').replaceAll('hosts.key', 'CREDENTIALS_FILE'),
+          ),
         );
       }
       if (undo !== undefined) {

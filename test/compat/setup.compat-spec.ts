@@ -72,6 +72,12 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     return name;
   }
 
+  function saveKey(name: string, variables: Readonly<Record<string, string>>): string {
+    const lines = Object.entries(variables).map((pair) => `${pair.join('=')}\n`);
+    writeFileSync(path.join(folder, name), lines.join(''), { mode: 0o600 });
+    return name;
+  }
+
   function watchFollowers(): void {
     for (const file of globSync(`${folder}/cp*/run/*.pid`))
       reaper.killOnExit(Number(readFileSync(file, 'utf8')));
@@ -108,8 +114,18 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     reaper.cancelCleanup();
   });
 
+  it("does not give the hosts this machine's access key, and says how to create theirs", async () => {
+    const { code, stderr } = await setup('--store', minio.url('locked', 'prod'), '--yes');
+    expect([code, stderr]).toEqual([
+      1,
+      expect.stringMatching(/create-access-key[^]*--host-credentials FILE[^]*arn:aws:s3:::locked\/prod/),
+    ]);
+    expect(globSync(['identity.txt', 'cp*/etc/etcd-kloset'], { cwd: folder })).toEqual([]);
+  });
+
   it('gives the hosts no credentials that can delete unlocked backups, and prints the policy that they need', async () => {
-    const { code, stderr } = await setup('--store', minio.url('plain', 'prod'), '--yes');
+    const words = ['--host-credentials', saveKey('root.env', minio.credentials), '--yes'];
+    const { code, stderr } = await setup('--store', minio.url('plain', 'prod'), ...words);
     expect([code, stderr]).toEqual([
       1,
       expect.stringMatching(/not immutable[^]*--allow-delete[^]*arn:aws:s3:::plain\/prod/),
@@ -344,7 +360,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     installFakeSystemd(machine);
     const command = findCommands(stdout).find(({ words }) => words.includes('--retention-only'))!;
     const words = [
-      ...command.words.map((word) => word.replace('MACHINE', 'machine')),
+      ...command.words.map((word) => word.replace('MACHINE', 'machine').replace('ACCESS_KEY_FILE', 'hosts')),
       '--host-root',
       '.',
       '--yes',
@@ -552,7 +568,7 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     const newestSegment = keys.findLast((key) => key.startsWith('prod/followed/'))!;
     await minio.request('DELETE', `/locked/${newestSegment}`);
     expect((await runCommand([...restore, ...owner], minio.credentials)).stderr).toContain(
-      'someone has deleted newer backups of this cluster (1 object)',
+      `the backups were tampered with: ${newestSegment.replace('prod/', '')} was deleted`,
     );
 
     for (const key of keys) await minio.request('DELETE', `/locked/${key}`);
@@ -576,11 +592,33 @@ await describeWith(Promise.all([requireEtcd(), requireMinio()]), 'setup --ssh', 
     );
     const words = ['setup', ...store, '--cluster', 'edge', '--key-file', `${folder}/fleet.key`];
     const keys = await minio.addUser('edge', await runJson<object>([...words, '--print-policy'], ssh));
-    const target = ['--ssh', 'cp3', '--host-root', '.', '--yes'];
+    const target = [
+      '--ssh',
+      'cp3',
+      '--host-root',
+      '.',
+      '--host-credentials',
+      saveKey('edge.env', keys),
+      '--yes',
+    ];
     const { code, stdout, stderr } = await runCommand([...words, ...target], { ...ssh, ...keys }, folder);
     expect([code, stderr + stdout]).toEqual([0, expect.stringMatching(/ok +isolation[^]*edge is backed up/)]);
     expectTranscript('docs/stores/shared.md', 'setup', stdout, { 'cluster edge': 'cluster edge-1' });
     expect(readFile(hosts[2], 'etc/etcd-kloset/writer.key')).toContain('cluster "edge" only');
+    // This machine has the hosts' access key, which an earlier release would have copied without being asked to.
+    const writeJoinFile = (): Promise<CommandResult> =>
+      runCommand(
+        ['setup', ...target.slice(0, 4), '--write-join-file', 'edge.json'],
+        { ...ssh, ...keys },
+        folder,
+      );
+    expect(await writeJoinFile()).toMatchObject({ code: 0 });
+    const settings = readFile(hosts[2], 'etc/etcd-kloset/setup.json').replace(
+      '"hasChosenCredentials": true,',
+      '',
+    );
+    writeFileSync(path.join(hosts[2].root, 'etc/etcd-kloset/setup.json'), settings);
+    expect((await writeJoinFile()).stderr).toContain("cp3 has a copy of this machine's credentials");
     expect(globSync(`${folder}/cp3/etc/etcd-kloset/keeper.key`)).toEqual([]);
   });
 

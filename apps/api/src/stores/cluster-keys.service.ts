@@ -7,7 +7,7 @@ import {
   readCredentialFile,
 } from '@etcd-kloset/kloset';
 import { backsItselfUp, BOOT, type Boot, PlatformError } from '@etcd-kloset/platform';
-import { describeStore } from '@etcd-kloset/restore';
+import { describeStore, nameCredentialsFile } from '@etcd-kloset/restore';
 import { withExplicitEndpoint } from '@etcd-kloset/storage';
 import { Inject, Injectable } from '@nestjs/common';
 import { ClusterAccessService } from '../cluster-access/cluster-access.service.ts';
@@ -64,7 +64,7 @@ export class ClusterKeysService {
         storeId: store.id,
         cluster,
         keyFile: KEY_FILE,
-        hostCredentials: isRenewal ? undefined : policy && 'ACCESS_KEY_FILE',
+        hostCredentials: isRenewal ? undefined : nameCredentialsFile(description.kind),
       }),
       policy: isRenewal ? undefined : policy,
     };

@@ -75,6 +75,7 @@ function requireCompatibleSetupOptions({ options, sourceOf }: Invocation<typeof 
     'heartbeat',
     'notify',
     'hostCredentials',
+    'secondStoreCredentials',
     'allowDelete',
     ...Object.keys(retentionOptions),
     ...(options.join === undefined ? [] : ['store', 'cluster', 'retentionOnly']),

@@ -68,7 +68,7 @@ export const setupOptions = {
     }),
     hostCredentials: valueOption(
       'FILE',
-      "the hosts' access key, as an AWS credentials file, a CSV file or variables (default: keep theirs, or copy this machine's access key)",
+      "the hosts' own credentials for the store: an S3 access key, an Azure SAS token, or an SSH key (default: keep theirs, or ask)",
       undefined,
       { completes: 'file' },
     ),
@@ -77,6 +77,12 @@ export const setupOptions = {
       'copy every snapshot to this store too, which may have an archive class (default: keep that of the hosts)',
       undefined,
       { completes: 'folder', commandLineOnly: true },
+    ),
+    secondStoreCredentials: valueOption(
+      'FILE',
+      'the same for the second store (default: keep theirs, use one access key for two S3 stores, or ask)',
+      undefined,
+      { completes: 'file' },
     ),
     interval: valueOption(
       'TIME',
@@ -141,7 +147,7 @@ export const setup = defineCommand({
 backup, retention, checks and notifications on every host, and tests them.
 One host is active, and the others take over if it fails.
 
-The owner key stays on this machine. Without a key option it is identity.txt, which is generated for a new store. The
+The owner key and your credentials for the store stay on this machine. Without a key option, the key is identity.txt, which is generated for a new store. The
 cluster is named after the last part of the store's address, unless you give --cluster. If the bucket has Object Lock, backups are
 locked for 30 days in compliance mode, unless the address or the bucket sets other terms. Retention keeps 48 hourly, 14
 daily, 8 weekly and 12 monthly snapshots, unless you give --keep options.
@@ -161,7 +167,7 @@ If the backups fail with the new settings, the hosts keep their earlier installa
     },
     {
       what: 'on the host of an etcd under Docker Compose',
-      line: "setup --endpoints 127.0.0.1:2379 --store 's3://etcd-backups/milvus?region=eu-central-1'",
+      line: "setup --endpoints 127.0.0.1:2379 --store 's3://etcd-backups/milvus?region=eu-central-1' --host-credentials hosts.json",
     },
     {
       what: 'add a second store in cold storage',

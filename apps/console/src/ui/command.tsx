@@ -1,7 +1,8 @@
 import { Button, CopyButton } from '@mantine/core';
 
 /** Placeholders that the user has to replace before running a command. */
-const PLACEHOLDER = /(\b(?:STORE|RESTORED|ONE_NODE|NODE|HOST[123]|ENDPOINTS|ACCESS_KEY_FILE)\b|…)/;
+const PLACEHOLDER =
+  /(\b(?:STORE|RESTORED|ONE_NODE|NODE|HOST[123]|ENDPOINTS|ACCESS_KEY_FILE|CREDENTIALS_FILE)\b|…)/;
 
 /** Only operators see the address of a store. The commands of other users have a placeholder. */
 export function isCompleteCommand(command: string): boolean {

@@ -12,4 +12,4 @@ export {
 } from './post-once.ts';
 export { type Resolve, resolveAllowedAddresses } from './public-address-lookup.ts';
 export { buildTlsContext } from './tls-context.ts';
-export { type CaFile } from './trusted-certificates.ts';
+export { type CaFile, readCaFile } from './trusted-certificates.ts';

@@ -93,12 +93,13 @@ export function requireAddressForHosts({ options }: Session, address: string, fl
       `With --ssh, ${flag} cannot be a folder, because this machine and every host must reach it.`,
       `Run the command on each host without --ssh, or give an address with one of these schemes: ${REMOTE_BACKENDS.map(({ scheme }) => `${scheme}://`).join(', ')}.`,
     );
-  const hasAny = (...names: string[]): boolean =>
-    names.some((name) => findParameter(address, name) !== undefined);
-  if (kind === 'sftp' && !(hasAny('identity', 'password-file') && hasAny('fingerprint', 'known-hosts')))
+  const hasHostKey = ['fingerprint', 'known-hosts'].some(
+    (name) => findParameter(address, name) !== undefined,
+  );
+  if (kind === 'sftp' && !hasHostKey)
     throw new UsageError(
-      `The hosts cannot use your SSH agent, your SSH configuration or your known hosts for ${flag}.`,
-      'Give an address such as sftp://USER@HOST/PATH?identity=FILE&known-hosts=FILE. Both files are copied to the hosts.',
+      `The hosts cannot use your known hosts for ${flag}.`,
+      'Give an address such as sftp://USER@HOST/PATH?known-hosts=FILE. That file is copied to the hosts.',
     );
 }
 

@@ -1,5 +1,6 @@
 /* Shows the plan of `setup`, and gets the operator's consent. */
 import { askForConsent, formatFields, formatNameList, suggestCommand } from '@etcd-kloset/errors';
+import { nameCredentialsFile } from '@etcd-kloset/restore';
 import { redactUrl, toPortableAddress } from '@etcd-kloset/storage';
 import { detectStorageKind, isBucketAddress } from '@etcd-kloset/storage/backends';
 import { buildS3Policy, type S3Policy } from '@etcd-kloset/storage/s3-access';
@@ -17,6 +18,7 @@ import {
 import { describeSecondStore } from './second-store.ts';
 import { type Session } from './session.ts';
 import { describePlannedPolicies } from './plan-policy.ts';
+import { sharesAccessKey } from './store-access.ts';
 import { describeMonthlyCost } from './monthly-cost.ts';
 import { describeStoreEstimate, estimateStore } from './store-growth.ts';
 
@@ -56,6 +58,7 @@ export function buildHostS3Policy({
   survey,
   cluster,
   secondStore,
+  hosts,
 }: Plan): S3Policy | undefined {
   if (detectStorageKind(address) !== 's3') return undefined;
   const policy = buildS3Policy(
@@ -67,13 +70,22 @@ export function buildHostS3Policy({
     },
     bucket,
   );
-  return addSecondStoreToPolicy(policy, address, secondStore?.address);
+  const { address: first, secondAddress: second = '' } = hosts[0]!.access;
+  return secondStore && sharesAccessKey(first, second)
+    ? addSecondStoreToPolicy(policy, secondStore.address)
+    : policy;
 }
 
 /** The command that installs retention on another machine, if the hosts do not apply it. */
 export function suggestRetentionSetupCommand({ address, cluster, protection }: Plan): string | undefined {
   if (mayHostsPrune(protection)) return undefined;
-  const options = { retentionOnly: true, ssh: 'MACHINE', store: toPortableAddress(address), cluster };
+  const options = {
+    retentionOnly: true,
+    ssh: 'MACHINE',
+    store: toPortableAddress(address),
+    cluster,
+    hostCredentials: nameCredentialsFile(detectStorageKind(address)),
+  };
   return suggestCommand('setup', [], options);
 }
 
@@ -96,16 +108,13 @@ function formatPlan(plan: Plan): string {
   const hours = Math.floor((plan.policies[0]?.policy.snapshotIntervalMs ?? 0) / 3_600_000);
   const load = hosts.find(({ member }) => member?.load !== undefined)?.member?.load;
   const intervalPhrase = hosts[0]!.interval === undefined ? '' : ` every ${hosts[0]!.interval}`;
-  const credentialOriginLabels = {
-    kept: 'those that the hosts have',
-    given: 'those of --host-credentials',
-    'this machine': "a copy of this machine's",
-  };
+  const { origin } = hosts[0]!.access;
+  const credentialOriginLabels = { kept: 'those that the hosts have', given: 'those of --host-credentials' };
   return [
     'Plan:',
     formatFields([
       ['store', `${toPortableAddress(address)} (${storeSurvey.keys === undefined ? 'new' : 'exists'})`],
-      ['second store', plan.secondStore && describeSecondStore(address, plan.secondStore)],
+      ['second store', plan.secondStore && describeSecondStore(plan.secondStore)],
       ['cluster', role === 'retention' ? (cluster ?? 'all') : `${cluster!} (${newOrExistingClusterNote})`],
       ['owner key', newKeyFiles.length === 0 ? undefined : `${formatNameList(newKeyFiles)} (new)`],
       ...hosts.map((host): [string, string] => [host.name, describePlannedHostChanges(host, plan)]),
@@ -139,7 +148,7 @@ function formatPlan(plan: Plan): string {
             )
           : undefined,
       ],
-      ['credentials', credentialOriginLabels[hosts[0]!.access.origin]],
+      ['credentials', origin && credentialOriginLabels[origin]],
       ['notify', channels.length === 0 ? 'nobody' : formatNameList(channels.map(({ name }) => name))],
     ]),
     '',

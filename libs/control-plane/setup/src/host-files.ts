@@ -44,6 +44,10 @@ export function buildHostFiles(
     program: program.path,
     retention,
     usesStoredPolicy: true,
+    ...((storeAccess.origin === 'given' ||
+      plan.hosts.some((each) => each.settings?.hasChosenCredentials)) && {
+      hasChosenCredentials: true,
+    }),
     prunes: mayHostsPrune(protection),
     mayDeleteFrom: protection.isDeleteAllowed ? keys.ring.store : undefined,
     extendsLocks: protection.lock !== undefined,

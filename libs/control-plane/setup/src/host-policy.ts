@@ -7,7 +7,7 @@ import { listClusterPrefixes } from '@etcd-kloset/kloset';
 import { isCredentialError } from './probe-permissions.ts';
 import { type Session } from './session.ts';
 import { type SetupKeys } from './setup-keys.ts';
-import { findSecondStoreProfile } from './store-access.ts';
+import { sharesAccessKey } from './store-access.ts';
 
 export async function printHostPolicy(session: Session): Promise<0> {
   const { options, report } = session;
@@ -47,10 +47,8 @@ export function formatPolicy({ Version, Statement }: S3Policy): string {
   return `{"Version":"${Version}","Statement":[\n${statements}\n]}`;
 }
 
-/** Adds what `copy` needs in a second S3 store, if the hosts reach it with the same access key. */
-export function addSecondStoreToPolicy(policy: S3Policy, firstAddress: string, secondAddress = ''): S3Policy {
-  if (detectStorageKind(secondAddress) !== 's3' || findSecondStoreProfile(firstAddress, secondAddress))
-    return policy;
+/** Adds what `copy` needs in a second S3 store that the hosts reach with the same access key. */
+export function addSecondStoreToPolicy(policy: S3Policy, secondAddress: string): S3Policy {
   const locks = findParameter(secondAddress, 'lock') !== undefined;
   const { Statement } = buildS3Policy(secondAddress, { locks, deletes: false });
   return { ...policy, Statement: [...policy.Statement, ...Statement] };
@@ -78,9 +76,11 @@ async function proposePolicy(
     keys?.ring.role !== 'writer' && (locks || options.allowDelete === true || options.retentionOnly === true);
   const scope = findPolicyScope(keys, options.cluster);
   const policy = buildS3Policy(address, { locks, deletes, scope }, bucket);
+  const { secondStore = '' } = options;
+  const isKeyShared = options.secondStoreCredentials === undefined && sharesAccessKey(address, secondStore);
   const limitsLocks = policy.Statement.some(({ Effect }) => Effect === 'Deny');
   return {
-    policy: addSecondStoreToPolicy(policy, address, options.secondStore),
+    policy: isKeyShared ? addSecondStoreToPolicy(policy, secondStore) : policy,
     assumptions: [
       scope === undefined &&
         (options.cluster ?? keys) !== undefined &&

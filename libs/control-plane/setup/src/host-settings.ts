@@ -27,6 +27,8 @@ export interface HostSettings {
   readonly retention: readonly string[];
   /** Absent in the files of release 0.3, whose hosts always apply `retention`. */
   readonly usesStoredPolicy?: true;
+  /** Absent in the files of releases up to 0.7, which gave the hosts the operator's own credentials by default. */
+  readonly hasChosenCredentials?: true;
   /** Whether this host applies the retention rules. */
   readonly prunes: boolean;
   /** The id of the store from which the operator has allowed this host to delete. */

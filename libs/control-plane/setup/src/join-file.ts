@@ -6,6 +6,8 @@ import { CONFIG_FILES, parseEnvironmentFile } from '@etcd-kloset/hosts';
 import { readSecretFile } from '@etcd-kloset/kloset';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import * as z from 'zod';
+import { findOwnAddress } from './choose-store.ts';
+import { findCopiedCredentials } from './copied-credentials.ts';
 import { SetupError } from './errors.ts';
 import { parseHostSettings } from './host-settings.ts';
 import { type Host, inspectInstalledMember } from './hosts.ts';
@@ -58,6 +60,16 @@ export async function writeJoinFile(session: Session, hosts: readonly Host[], fi
   const { host, clusterId } = await findWorkingHost(session, hosts);
   if (detectStorageKind(host.variables['ETCD_KLOSET_STORE'] ?? '') === 'local')
     report.warn('the store is a folder, so a new host must mount it at the same path');
+  const copyReason = await findCopiedCredentials(
+    session,
+    await findOwnAddress(session, host.variables['ETCD_KLOSET_STORE']!),
+    [host],
+  );
+  if (copyReason !== undefined)
+    throw new SetupError('setup.no-credentials', copyReason, {
+      advice:
+        'Run `etcd-kloset setup` for all hosts, which asks for their credentials. Then write the join file.',
+    });
   // The host's key may have been retired, or its credentials revoked.
   const { keyWarning, outage } = JSON.parse(await runTestTask(host, host.files, 'test-join')) as JoinTest;
   if (keyWarning !== undefined) report.warn(keyWarning);

@@ -37,7 +37,7 @@ async function plan(options: Partial<Session['options']>, settings?: object): Pr
     parsePolicyVariables: () => ({}),
     parseStatusPolicy: () => ({}),
   };
-  const hosts = [{ settings, variables: {}, access: { origin: 'this machine' } }];
+  const hosts = [{ settings, variables: {}, access: { origin: undefined } }];
   const installation = { role: 'member', cluster: 'prod', survey, hosts, protection: {}, channels: [] };
   return (await planPolicies(session as unknown as Session, installation as unknown as Plan))[0]!;
 }

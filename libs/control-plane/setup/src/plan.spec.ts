@@ -123,13 +123,6 @@ describe('the files of a host', () => {
     ).toMatchObject([access, access]);
   });
 
-  it("do not get this machine's access key for a second store", async () => {
-    const session = createSession({ store: '/srv/etcd', secondStore: 's3://copy/prod' });
-    await expect(planStoreAccess(session, '/srv/etcd', [{ ...HOST, variables: {} }])).rejects.toThrow(
-      'no access key for --second-store',
-    );
-  });
-
   it('keep a current key, and replace it after a rotation', () => {
     const installed = { ...HOST, files: buildHostFiles(PLAN, HOST, deriveSetupKeys(bundle), ARCHIVE).config };
     expect(buildHostFiles(PLAN, installed, deriveSetupKeys(bundle), ARCHIVE).config).toEqual(installed.files);
@@ -150,18 +143,6 @@ describe('the files of a host', () => {
     expect(Object.keys(buildHostFiles(PLAN, host, deriveSetupKeys(bundle), ARCHIVE).config)).toEqual([
       'setup.json',
       'backup.env',
-    ]);
-  });
-
-  it('include the files that an SFTP address names', async () => {
-    const file = path.join(folder, 'id');
-    writeFileSync(file, 'the key');
-    const store = `sftp://backup@nas/etcd?identity=${path.relative('.', file)}&fingerprint=SHA256:a+b`;
-    expect(await planStoreAccess(createSession({ store }), store, [HOST])).toMatchObject([
-      {
-        address: 'sftp://backup@nas/etcd?identity=/etc/etcd-kloset/store-identity-1&fingerprint=SHA256:a%2Bb',
-        files: { 'store-identity-1': 'the key' },
-      },
     ]);
   });
 });
@@ -221,15 +202,15 @@ describe('the objections to a plan', () => {
     await expect(planFor(options, 239)).rejects.toMatchObject({
       code: 'setup.unsupported-host',
       message: expect.stringMatching(
-        /^there are 5 objections[^]*systemd 239[^]*identity=FILE[^]*--second-store cannot be a folder[^]*heartbeat URL[^]*--allow-delete/,
+        /^there are 5 objections[^]*systemd 239[^]*known-hosts=FILE[^]*--second-store cannot be a folder[^]*heartbeat URL[^]*--allow-delete/,
       ) as string,
     });
   });
 
   it.each<[Partial<Session['options']>, RegExp]>([
     [
-      { store: 'azblob://backups/prod?chunk-class=archive', ssh: [], hostCredentials: '/dev/null' },
-      /cannot have chunk-class=Archive[^]*--second-store[^]*--host-credentials is for S3/,
+      { store: 'azblob://backups/prod?chunk-class=archive', ssh: [] },
+      /cannot have chunk-class=Archive[^]*--second-store[^]*generate-sas[^]*--host-credentials FILE/,
     ],
     [{ store: SFTP, secondStore: SFTP.replace('etcd', 'etcd/copy') }, /one contains the other/],
     [{ store: SFTP, secondStore: SFTP.replace('etcd', 'etcd-copy') }, /a store with other keys/],

@@ -135,7 +135,11 @@ async function planStore(
 ): Promise<StorePlan | undefined> {
   if (survey === undefined) return undefined;
   // A second store that has met an objection is left out, so that the first one is still examined.
-  const options = { ...givenSession.options, ...(secondStore === undefined && { secondStore }) };
+  const isLeftOut = secondStore === undefined && givenSession.options.secondStore !== undefined;
+  const options = {
+    ...givenSession.options,
+    ...(isLeftOut && { secondStore: undefined, secondStoreCredentials: undefined }),
+  };
   const session = { ...givenSession, options };
   const installedSettings = findInstalledSettings(hosts);
   const cluster = await objections.collect(() => {
@@ -164,7 +168,11 @@ async function planStore(
   const acceptsUnknownLock = options.allowDelete ?? (wasDeleteAllowed && !installedSettings.extendsLocks);
   if (!extendsLocks && !acceptsUnknownLock) await collectWithPolicy(() => requireKnownLock(isLockEnforced));
   return collectWithPolicy(async () => {
-    const accesses = await planStoreAccess(session, address, hosts);
+    const accesses = await planStoreAccess(
+      { ...session, ask: objections.isEmpty ? session.ask : undefined },
+      address,
+      hosts,
+    );
     const canDelete = await probeWhetherHostsCanDelete(address, accesses, {
       extendsLocks,
       signal: session.signal,

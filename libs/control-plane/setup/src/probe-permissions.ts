@@ -36,10 +36,7 @@ export async function probeWhetherHostsCanDelete(
   accesses: readonly StoreAccess[],
   options: ProbeOptions,
 ): Promise<Probe> {
-  if (detectStorageKind(address) !== 's3') {
-    const needsHost = isBucketAddress(address) && accesses.some(({ origin }) => origin !== 'this machine');
-    return needsHost ? NEEDS_HOST : probeStorePermissions(address, options);
-  }
+  if (detectStorageKind(address) !== 's3') return isBucketAddress(address) ? NEEDS_HOST : { answer: 'yes' };
   const probes: Probe[] = [];
   for (const credentials of listHostAccessKeys(accesses)) {
     probes.push(

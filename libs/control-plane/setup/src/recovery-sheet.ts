@@ -11,6 +11,7 @@ import {
 } from '@etcd-kloset/restore';
 import { isKubernetesSnapshot } from '@etcd-kloset/snapshot-io';
 import {
+  findParameter,
   listParameters,
   toPortableAddress,
   toSavedAddress,
@@ -77,6 +78,10 @@ export async function writeRecoverySheet(
       ...(kind === undefined && toEndpointOptions(variables)),
       allowDelete: protection.isDeleteAllowed || undefined,
       hostCredentials: options.hostCredentials && path.basename(options.hostCredentials),
+      secondStoreCredentials:
+        options.secondStoreCredentials === undefined
+          ? findParameter(hosts[0]!.access.secondAddress ?? '', 'profile') && 'SECOND_ACCESS_KEY_FILE'
+          : path.basename(options.secondStoreCredentials),
     },
   });
   const name = `recovery-sheet-${cluster!.toLowerCase().replace(/[^a-z0-9._-]+/g, '-')}`;

@@ -16,7 +16,7 @@ import { type ChosenStore, findOwnAddress, requireAddressForHosts } from './choo
 import { SetupError } from './errors.ts';
 import { type Host } from './hosts.ts';
 import { type Session } from './session.ts';
-import { findSecondStoreProfile, SECOND_STORE_VARIABLE } from './store-access.ts';
+import { SECOND_STORE_VARIABLE } from './store-access.ts';
 import { toFolderPath } from './store-address.ts';
 import { serviceName } from './units.ts';
 
@@ -42,9 +42,10 @@ export async function planSecondStore(
       return undefined;
     const hostAddress = host.variables[SECOND_STORE_VARIABLE]!;
     const ownAddress = await findOwnAddress(session, hostAddress);
-    // If the hosts need a profile to tell two access keys apart, so does the `copy` of the recovery sheet.
+    // If the hosts need a profile to tell two access keys apart, the `copy` of the recovery sheet may need one too.
+    const isRemembered = (await session.recallAddress(toPortableAddress(hostAddress))) !== undefined;
     const profile = listParameters(hostAddress).filter(
-      ([name]) => name === 'profile' && findParameter(ownAddress, name) === undefined,
+      ([name]) => name === 'profile' && !isRemembered && findParameter(ownAddress, name) === undefined,
     );
     return {
       address: withParameters(ownAddress, [...listParameters(ownAddress), ...profile]),
@@ -76,13 +77,11 @@ async function describeLocation(address: string): Promise<string> {
 }
 
 /** Returns the line of the plan. */
-export function describeSecondStore(firstAddress: string, { address, state }: SecondStore): string {
-  const profile = state === 'kept' ? undefined : findSecondStoreProfile(firstAddress, address);
+export function describeSecondStore({ address, state }: SecondStore): string {
   const wait = describeRetrievalWait(address);
   return [
     `${toPortableAddress(address)} (${state})`,
     'it gets a copy after each snapshot and a daily check, and the hosts delete no backups there',
-    ...(profile === undefined ? [] : [`they get the access key of this machine's AWS profile ${profile}`]),
     ...(wait === undefined ? [] : [`its data is usually readable ${wait} after a request`]),
   ].join('; ');
 }

@@ -24,6 +24,7 @@ interface SetupOptions {
   readonly notify: string | undefined;
   readonly interval: number | undefined;
   readonly hostCredentials: string | undefined;
+  readonly secondStoreCredentials: string | undefined;
   readonly allowDelete: boolean | undefined;
   readonly retentionOnly: boolean | undefined;
   /** The `--keep-…` options. */

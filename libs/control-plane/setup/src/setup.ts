@@ -159,18 +159,14 @@ function listNextSteps(
   const hostS3Policy = needsPolicy ? buildHostS3Policy(plan) : undefined;
   const retentionCommand = suggestRetentionSetupCommand(plan);
   const newOwnerKeyFile = plan.survey.newKeyFiles[0];
-  const hasOperatorCredentials = plan.hosts.some(({ access }) => access.origin === 'this machine');
-  const policyAdvice = hasOperatorCredentials
-    ? "The hosts have this machine's access key. If it allows more than this IAM policy, replace it with --host-credentials:"
-    : "The hosts' credentials need only this IAM policy:";
   const isOwner = plan.survey.keys?.ring.role === 'owner';
   return [
-    hostS3Policy && `${policyAdvice}\n${formatPolicy(hostS3Policy)}`,
+    hostS3Policy && `The hosts' credentials need only this IAM policy:\n${formatPolicy(hostS3Policy)}`,
     hostS3Policy &&
       newOwnerKeyFile &&
       'This IAM policy is narrower than one that was printed before the store existed, so use it instead.',
     retentionCommand &&
-      `The hosts delete nothing, so the store grows unless the services maintain it. To install retention on a machine outside the cluster, run:\n  ${retentionCommand}`,
+      `The hosts delete nothing, so the store grows unless the services maintain it. To install retention on a machine outside the cluster, with credentials that can delete, run:\n  ${retentionCommand}`,
     recoverySheetFile && !isOwner
       ? `Give the recovery sheet ${recoverySheetFile} to the store's owner, whose key a recovery needs.`
       : recoverySheetFile &&

@@ -2,38 +2,47 @@
 import { readFile } from 'node:fs/promises';
 import { decodeText, UsageError } from '@etcd-kloset/errors';
 import { CONFIG_FILES, CONFIG_FOLDER } from '@etcd-kloset/hosts';
-import { readSecretFile } from '@etcd-kloset/kloset';
 import {
   type AddressParameter,
   findParameter,
   isFileParameter,
   listParameters,
-  type S3Credentials,
   toSavedAddress,
   withExplicitEndpoint,
   withParameters,
 } from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
+import { parseCredentialsFile, resolveS3Access } from '@etcd-kloset/storage/s3-access';
+import { AZURE_SECRET_VARIABLES, findCopiedCredentials } from './copied-credentials.ts';
 import {
-  formatCredentialsFile,
-  parseCredentialsFile,
-  resolveS3AddressAndKeys,
-  toCredentialsFile,
-} from '@etcd-kloset/storage/s3-access';
-import { SetupError } from './errors.ts';
+  askForCredentials,
+  CREDENTIAL_PARAMETER,
+  type HostCredentials,
+  readGivenCredentials,
+} from './host-credentials.ts';
 import { type Host } from './hosts.ts';
 import { STORE_FILE_PREFIX } from './inspect-host.ts';
 import { type Session } from './session.ts';
 import { toFolderPath, withObjectLockParameter } from './store-address.ts';
 
 export const SECOND_STORE_VARIABLE = 'ETCD_KLOSET_TO';
-const STORE_VARIABLE = 'ETCD_KLOSET_STORE';
+
+const FIRST = {
+  variable: 'ETCD_KLOSET_STORE',
+  option: 'hostCredentials',
+  filePrefix: STORE_FILE_PREFIX,
+} as const;
+const SECOND = {
+  variable: SECOND_STORE_VARIABLE,
+  option: 'secondStoreCredentials',
+  filePrefix: `${STORE_FILE_PREFIX}second-`,
+} as const;
+type StoreSlot = typeof FIRST | typeof SECOND;
 
 /** The profile in the hosts' credentials file for a second store that needs another access key than the first. */
 const SECOND_PROFILE = 'second-store';
 const SECOND_PROFILE_SECTION = /^\[second-store\]\n[^[]*/m;
 
-const AZURE_VARIABLE = /^AZURE_STORAGE_(ACCOUNT|KEY|SAS_TOKEN|CONNECTION_STRING)$/;
 const AWS_KEY_VARIABLES = [
   'AWS_ACCESS_KEY_ID',
   'AWS_SECRET_ACCESS_KEY',
@@ -50,19 +59,23 @@ export interface StoreAccess {
   readonly files: Readonly<Record<string, string>>;
   /** An undefined variable is removed. */
   readonly variables: Readonly<Record<string, string | undefined>>;
-  /** Where the access key for S3 comes from, or without one, the credentials of the first store. */
-  readonly origin: 'kept' | 'given' | 'this machine';
+  /** Where the credentials of the first store come from. A folder has none. */
+  readonly origin: 'kept' | 'given' | undefined;
 }
 
 /** One store as a host reaches it. */
-interface HostStore extends Pick<StoreAccess, 'address' | 'files' | 'variables'> {
-  /** This machine's access key for an S3 store that an option names. Undefined if the key expires. */
-  readonly ownKey?: S3Credentials | undefined;
+type HostStore = Pick<StoreAccess, 'address' | 'files' | 'variables'>;
+
+/** What this run changes about one store. An undefined field keeps what the hosts have. */
+interface StoreChange {
+  /** The store as the hosts reach it, without credentials. */
+  readonly location: HostStore | undefined;
+  readonly credentials: HostCredentials | undefined;
 }
 
 /**
- * A configured host keeps its credentials unless `--host-credentials` replaces them, so that a later run never replaces
- * restricted credentials with the operator's own. A new host gets the credentials of a configured host.
+ * A configured host keeps its credentials unless the operator gives others, and a new host gets those of a configured host.
+ * If neither applies, the operator is asked for them.
  *
  * @param address this machine's address of the store
  * @returns the access of each host
@@ -72,136 +85,210 @@ export async function planStoreAccess(
   address: string,
   hosts: readonly Host[],
 ): Promise<StoreAccess[]> {
-  const { store, secondStore } = session.options;
-  requireKeyForSecondStore(session, address, hosts);
-  const givenFirst =
-    store === undefined ? undefined : await copyForHosts(session, address, STORE_FILE_PREFIX);
-  const givenSecond =
-    secondStore === undefined
-      ? undefined
-      : await copyForHosts(session, secondStore, `${STORE_FILE_PREFIX}second-`);
-  const secondProfile = secondStore && findSecondStoreProfile(address, secondStore);
-  const givenSection = secondProfile && formatSecondProfile(secondProfile, givenSecond!.ownKey);
-  const givenKeyText = await readHostCredentials(session);
-
+  const firstChange = await planFirstStore(session, address, hosts);
+  const secondChange = await planSecondStore(session, address, hosts);
   return hosts.map((host): StoreAccess => {
     const candidates = [host, ...hosts];
-    const first = givenFirst ?? keepStore(candidates, STORE_VARIABLE)!;
-    const second = givenSecond ?? keepStore(candidates, SECOND_STORE_VARIABLE);
-    const stores = second === undefined ? [first] : [first, second];
+    const first = applyChange(FIRST, firstChange, candidates)!;
+    const second = applyChange(SECOND, secondChange, candidates);
     const access = {
       address: withObjectLockParameter(first.address, findParameter(address, 'lock')),
-      secondAddress: givenSection
-        ? withParameters(second!.address, [...listParameters(second!.address), ['profile', SECOND_PROFILE]])
-        : second?.address,
+      secondAddress: second?.address,
       files: { ...first.files, ...second?.files },
-      variables: {
-        ...(stores.some((each) => detectStorageKind(each.address) === 'azblob') &&
-          pickVariables(findHostWithKind(candidates, 'azblob')?.variables ?? {}, AZURE_VARIABLE)),
-        ...second?.variables,
-        ...first.variables,
-      },
-    };
-    const s3Store = stores.find((each) => detectStorageKind(each.address) === 's3');
-    if (s3Store === undefined) {
-      if (givenKeyText === undefined) return { ...access, origin: givenFirst ? 'this machine' : 'kept' };
-      throw new UsageError(
-        '--host-credentials is for S3 stores.',
-        "For other stores, name the file with the credentials in the store's address.",
-      );
-    }
-    const configuredHost = findHostWithKind(candidates, 's3');
-    const { text, variables, origin } = chooseAccessKey(givenKeyText, configuredHost, s3Store.ownKey);
-    const keptSection = SECOND_PROFILE_SECTION.exec(configuredHost?.files[CONFIG_FILES.s3Credentials] ?? '');
-    const section = (givenSecond === undefined ? keptSection?.[0] : givenSection) ?? '';
-    const keyText = text.replace(SECOND_PROFILE_SECTION, '');
-    return {
-      ...access,
-      files: {
-        ...access.files,
-        [CONFIG_FILES.s3Credentials]: section === '' ? keyText : keyText.replace(/[^\n]$/, '$&\n') + section,
-      },
-      variables: { ...access.variables, ...variables },
-      origin,
-    };
+      // A store that keeps its credentials still needs the variables that the other store's new ones would remove.
+      variables: firstChange.credentials
+        ? { ...first.variables, ...second?.variables }
+        : { ...second?.variables, ...first.variables },
+      origin: detectStorageKind(address) === 'local' ? undefined : firstChange.credentials ? 'given' : 'kept',
+    } as const;
+    return withAccessKeys(access, [firstChange, secondChange], candidates);
   });
 }
 
-/** Hosts whose first store needs no access key must not get that of the administrator because an option was left out. */
-function requireKeyForSecondStore({ options }: Session, firstAddress: string, hosts: readonly Host[]): void {
-  const { secondStore, hostCredentials } = options;
-  if (secondStore === undefined || detectStorageKind(secondStore) !== 's3') return;
-  const hasKey = detectStorageKind(firstAddress) === 's3' || findHostWithKind(hosts, 's3') !== undefined;
-  if (hasKey || (hostCredentials ?? findParameter(secondStore, 'profile')) !== undefined) return;
+async function planFirstStore(
+  session: Session,
+  address: string,
+  hosts: readonly Host[],
+): Promise<StoreChange> {
+  const location = session.options.store === undefined ? undefined : await copyLocation(address, FIRST);
+  const given = await readGivenCredentials(session, FIRST.option, address);
+  if (given !== undefined || detectStorageKind(address) === 'local') return { location, credentials: given };
+  const isKept =
+    location === undefined || findHostWithCredentials(hosts, FIRST, location.address) !== undefined;
+  const copyReason = isKept ? await findCopiedCredentials(session, address, hosts) : undefined;
+  if (isKept && copyReason === undefined) return { location, credentials: undefined };
+  return { location, credentials: await askForCredentials(session, FIRST.option, address, copyReason) };
+}
+
+async function planSecondStore(
+  session: Session,
+  firstAddress: string,
+  hosts: readonly Host[],
+): Promise<StoreChange> {
+  const address = session.options.secondStore;
+  const given = await readGivenCredentials(
+    session,
+    SECOND.option,
+    address ?? keepStore(hosts, SECOND)?.address,
+  );
+  if (address === undefined) return { location: undefined, credentials: given };
+  const location = await copyLocation(address, SECOND);
+  if (given !== undefined || detectStorageKind(address) === 'local') return { location, credentials: given };
+  const hasCredentials =
+    isS3(firstAddress) && isS3(address)
+      ? sharesAccessKey(firstAddress, address) || findSecondProfile(hosts) !== undefined
+      : findHostWithCredentials(hosts, SECOND, location.address) !== undefined;
+  return {
+    location,
+    credentials: hasCredentials ? undefined : await askForCredentials(session, SECOND.option, address),
+  };
+}
+
+/** Unless they get a second access key, the hosts use one for two S3 stores if this machine does. */
+export function sharesAccessKey(firstAddress: string, secondAddress: string): boolean {
+  const [first, second] = [firstAddress, secondAddress].map(
+    (each) => findParameter(each, 'profile') ?? 'default',
+  );
+  return isS3(firstAddress) && isS3(secondAddress) && first === second;
+}
+
+function isS3(address = ''): boolean {
+  return detectStorageKind(address) === 's3';
+}
+
+/** S3 never sends its secret. A password or a token is kept only for the account that it belongs to. */
+function findHostWithCredentials(hosts: readonly Host[], slot: StoreSlot, address: string): Host | undefined {
+  if (isS3(address)) return findHostWithS3(hosts);
+  const identifyAccount = (each: string, variables: Host['variables']): string => {
+    const { protocol, username, host } = new URL(each);
+    const account = findParameter(each, 'account') ?? variables['AZURE_STORAGE_ACCOUNT'];
+    return JSON.stringify([protocol, username, host, findParameter(each, 'endpoint') ?? account]);
+  };
+  return hosts.find(({ variables }) => {
+    const installed = variables[slot.variable] ?? '';
+    return (
+      URL.canParse(installed) && identifyAccount(installed, variables) === identifyAccount(address, variables)
+    );
+  });
+}
+
+function findHostWithS3(hosts: readonly Host[]): Host | undefined {
+  return hosts.find(({ variables }) => isS3(variables[FIRST.variable]) || isS3(variables[SECOND.variable]));
+}
+
+function findSecondProfile(hosts: readonly Host[]): string | undefined {
+  return SECOND_PROFILE_SECTION.exec(findHostWithS3(hosts)?.files[CONFIG_FILES.s3Credentials] ?? '')?.[0];
+}
+
+/** Combines a store's location with its credentials for Azure or SFTP. @returns undefined if there is no such store */
+function applyChange(
+  slot: StoreSlot,
+  { location, credentials }: StoreChange,
+  hosts: readonly Host[],
+): HostStore | undefined {
+  const store = location ?? keepStore(hosts, slot);
+  if (store === undefined || isS3(store.address) || detectStorageKind(store.address) === 'local')
+    return store;
+  if (location === undefined && credentials === undefined) return store;
+  const source =
+    credentials === undefined
+      ? keepStore([findHostWithCredentials(hosts, slot, store.address)!], slot)!
+      : toCredentialSource(slot, store.address, credentials);
+  const isCredential = ([name]: AddressParameter): boolean => CREDENTIAL_PARAMETER.test(name);
+  const own = listParameters(store.address).filter((parameter) => !isCredential(parameter));
+  const added = listParameters(source.address).filter(isCredential);
+  return {
+    address: withParameters(store.address, [...own, ...added]),
+    files: { ...pickNamedFiles(store.files, own), ...pickNamedFiles(source.files, added) },
+    variables: { ...store.variables, ...source.variables },
+  };
+}
+
+function toCredentialSource(
+  { filePrefix }: StoreSlot,
+  address: string,
+  { parameter, text }: HostCredentials,
+): HostStore {
+  const fileName = `${filePrefix}credentials`;
+  return {
+    address: withParameters(
+      address,
+      parameter === undefined ? [] : [[parameter, `${CONFIG_FOLDER}/${fileName}`]],
+    ),
+    files: { [fileName]: text },
+    variables: detectStorageKind(address) === 'azblob' ? removeVariables(AZURE_SECRET_VARIABLES) : {},
+  };
+}
+
+/** Adds the AWS credentials file. Its default profile is for the first S3 store. */
+function withAccessKeys(
+  access: StoreAccess,
+  [first, second]: readonly [StoreChange, StoreChange],
+  hosts: readonly Host[],
+): StoreAccess {
+  const { address, secondAddress = '' } = access;
+  if (!isS3(address) && !isS3(secondAddress)) return access;
+  const keptSection = isS3(secondAddress) ? findSecondProfile(hosts) : undefined;
+  const isSecondKeySeparate = isS3(address) || keptSection !== undefined;
+  const given = isS3(address) ? first.credentials : isSecondKeySeparate ? undefined : second.credentials;
+  const configuredHost = findHostWithS3(hosts);
+  const text = given?.text ?? configuredHost!.files[CONFIG_FILES.s3Credentials] ?? '';
+  const keyText = text.replace(SECOND_PROFILE_SECTION, '');
+  const givenSecond = isS3(secondAddress) && isSecondKeySeparate ? second.credentials : undefined;
+  const section = givenSecond === undefined ? keptSection : formatSecondProfile(givenSecond);
+  return {
+    ...access,
+    ...(section !== undefined && {
+      secondAddress: withParameters(secondAddress, [
+        ...listParameters(secondAddress).filter(([name]) => name !== 'profile'),
+        ['profile', SECOND_PROFILE],
+      ]),
+    }),
+    files: {
+      ...access.files,
+      [CONFIG_FILES.s3Credentials]:
+        section === undefined ? keyText : keyText.replace(/[^\n]$/, '$&\n') + section,
+    },
+    variables: {
+      ...access.variables,
+      // These variables would take precedence over a new credentials file.
+      ...(given === undefined
+        ? pickVariables(configuredHost!.variables, /^AWS_/)
+        : removeVariables(AWS_KEY_VARIABLES)),
+    },
+  };
+}
+
+function formatSecondProfile({ text }: HostCredentials): string {
+  if (parseCredentialsFile(text) !== undefined) return text.replace('default', SECOND_PROFILE);
   throw new UsageError(
-    'The hosts have no access key for --second-store.',
-    'Create one for that bucket alone, and give its file to --host-credentials. If the hosts have an instance role, give an empty file.',
+    '--second-store-credentials has no access key.',
+    'Give a file with an access key. Without the option, the hosts use the credentials of the first store, such as their instance role.',
   );
 }
 
-/** The hosts use one access key for two S3 stores if this machine does. @returns the profile of a second key */
-export function findSecondStoreProfile(firstAddress: string, secondAddress: string): string | undefined {
-  const addresses = [firstAddress, secondAddress];
-  const [first, second] = addresses.map((address) => findParameter(address, 'profile') ?? 'default');
-  return addresses.every((address) => detectStorageKind(address) === 's3') && first !== second
-    ? second
-    : undefined;
-}
-
-function formatSecondProfile(profile: string, key: S3Credentials | undefined): string {
-  if (key !== undefined) return formatCredentialsFile(key).replace('default', SECOND_PROFILE);
-  throw new SetupError(
-    'setup.no-credentials',
-    `the credentials of the AWS profile ${profile} are temporary, so the hosts cannot use them`,
-    { advice: 'In --second-store, name a profile that has an access key.' },
-  );
-}
-
-async function readHostCredentials({ options, report }: Session): Promise<string | undefined> {
-  if (options.hostCredentials === undefined) return undefined;
-  const { text, warnings } = await readSecretFile(options.hostCredentials, 'credentials file');
-  warnings.forEach(report.warn);
-  const credentialsFileText = toCredentialsFile(text, options.hostCredentials);
-  requireLongLivedCredentials(parseCredentialsFile(credentialsFileText)?.sessionToken === undefined);
-  return credentialsFileText;
-}
-
-/** @returns the text of the hosts' credentials file, and the variables that go with it */
-function chooseAccessKey(
-  givenText: string | undefined,
-  configuredHost: Host | undefined,
-  ownKey: S3Credentials | undefined,
-): Pick<StoreAccess, 'variables' | 'origin'> & { readonly text: string } {
-  if (givenText !== undefined) {
-    // Remove the AWS key variables, because they would take precedence over the credentials file.
-    const variables = Object.fromEntries(AWS_KEY_VARIABLES.map((name) => [name, undefined]));
-    return { text: givenText, variables, origin: 'given' };
-  }
-  if (configuredHost !== undefined)
-    return {
-      text: configuredHost.files[CONFIG_FILES.s3Credentials] ?? '',
-      variables: pickVariables(configuredHost.variables, /^AWS_/),
-      origin: 'kept',
-    };
-  requireLongLivedCredentials(ownKey !== undefined);
-  return { text: formatCredentialsFile(ownKey!), variables: {}, origin: 'this machine' };
-}
-
-function findHostWithKind(hosts: readonly Host[], kind: 's3' | 'azblob'): Host | undefined {
-  return hosts.find(({ variables }) =>
-    [STORE_VARIABLE, SECOND_STORE_VARIABLE].some((name) => detectStorageKind(variables[name] ?? '') === kind),
-  );
-}
-
-/** Returns the store of the first host that has the variable, with the files that its address names. */
-function keepStore(hosts: readonly Host[], variable: string): HostStore | undefined {
+/** Returns the store of the first host that has one in this slot, with the files and the variables that it needs. */
+function keepStore(hosts: readonly Host[], { variable }: StoreSlot): HostStore | undefined {
   const host = hosts.find(({ variables }) => variables[variable]);
   if (host === undefined) return undefined;
   const address = host.variables[variable]!;
-  const files = Object.entries(host.files).filter(([name]) =>
-    listParameters(address).some(([, value]) => value === `${CONFIG_FOLDER}/${name}`),
+  return {
+    address,
+    files: pickNamedFiles(host.files, listParameters(address)),
+    variables:
+      detectStorageKind(address) === 'azblob' ? pickVariables(host.variables, /^AZURE_STORAGE_/) : {},
+  };
+}
+
+function pickNamedFiles(
+  files: HostStore['files'],
+  parameters: readonly AddressParameter[],
+): HostStore['files'] {
+  return Object.fromEntries(
+    Object.entries(files).filter(([name]) =>
+      parameters.some(([, value]) => value === `${CONFIG_FOLDER}/${name}`),
+    ),
   );
-  return { address, files: Object.fromEntries(files), variables: {} };
 }
 
 function pickVariables(variables: StoreAccess['variables'], pattern: RegExp): StoreAccess['variables'] {
@@ -210,37 +297,27 @@ function pickVariables(variables: StoreAccess['variables'], pattern: RegExp): St
   );
 }
 
-function requireLongLivedCredentials(isLongLived: boolean): void {
-  if (isLongLived) return;
-  throw new SetupError(
-    'setup.no-credentials',
-    'the S3 credentials are temporary, so the hosts cannot use them',
-    {
-      advice:
-        'Give a file with an access key to --host-credentials. If the hosts have an instance role, give an empty file.',
-    },
-  );
+function removeVariables(names: readonly string[]): StoreAccess['variables'] {
+  return Object.fromEntries(names.map((name) => [name, undefined]));
 }
 
-/** Adds what this machine takes from its settings to an address, and points the address at copies of its files. */
-async function copyForHosts({ environment }: Session, given: string, filePrefix: string): Promise<HostStore> {
-  const kind = detectStorageKind(given);
-  if (kind === 'local') return { address: toFolderPath(given), files: {}, variables: {} };
-  const { address, credentials } =
-    kind === 's3'
-      ? await resolveS3AddressAndKeys(given)
-      : { address: await withExplicitEndpoint(given), credentials: undefined };
+/**
+ * Adds what this machine takes from its settings to an address, leaves out its credentials, and points the address at copies
+ * of its other files.
+ */
+async function copyLocation(given: string, { filePrefix }: StoreSlot): Promise<HostStore> {
+  if (detectStorageKind(given) === 'local') return { address: toFolderPath(given), files: {}, variables: {} };
+  const { address, caCertificates } = isS3(given)
+    ? await resolveS3Access(given)
+    : { address: await withExplicitEndpoint(given), caCertificates: undefined };
   const files: Record<string, string> = {};
   const parameters: AddressParameter[] = [];
   for (const [name, value] of listParameters(toSavedAddress(address))) {
+    if (CREDENTIAL_PARAMETER.test(name)) continue;
     const fileName = `${filePrefix}${name}-${Object.keys(files).length + 1}`;
-    if (isFileParameter(name)) files[fileName] = decodeText(await readFile(value));
+    if (isFileParameter(name))
+      files[fileName] = name === 'ca-file' ? caCertificates! : decodeText(await readFile(value));
     parameters.push([name, fileName in files ? `${CONFIG_FOLDER}/${fileName}` : value]);
   }
-  return {
-    address: withParameters(address, parameters),
-    files,
-    variables: kind === 'azblob' ? pickVariables(environment, AZURE_VARIABLE) : {},
-    ownKey: credentials,
-  };
+  return { address: withParameters(address, parameters), files, variables: {} };
 }

@@ -80,7 +80,7 @@ export { chownContents, withOpenFolder, removeTree, syncFolder } from './symlink
 export { detectDistribution, RECOVERED_DISTRIBUTIONS } from './instructions/detect-distribution.ts';
 export { listRecoveryProcedures } from './instructions/recovery-procedures.ts';
 export { describeStore } from './instructions/describe-store.ts';
-export { describeHowToProtectNewHosts } from './instructions/protect-new-hosts.ts';
+export { describeHowToProtectNewHosts, nameCredentialsFile } from './instructions/protect-new-hosts.ts';
 export { formatRecoverySheet, type SheetFacts } from './instructions/recovery-sheet.ts';
 export {
   type RestorePointChoice,

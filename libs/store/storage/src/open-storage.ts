@@ -60,12 +60,14 @@ export async function openStorageWithRetry(
 }
 
 /**
- * Returns an address that reaches the same server on a machine that lacks this one's `AWS_ENDPOINT_URL`, AWS profile and ssh
- * aliases. It makes no request. An invalid address is returned unchanged, because opening it reports the mistake.
+ * Returns an address that reaches the same server on a machine that lacks this one's `AWS_ENDPOINT_URL`, AWS profile, Azure
+ * variables and ssh aliases. It makes no request. An invalid address is returned unchanged, because opening it reports the mistake.
  */
 export async function withExplicitEndpoint(url: string): Promise<string> {
   if (detectStorageKind(url) === 'sftp')
     return (await import('./sftp/open-sftp.ts')).resolveSshAlias(url).catch(() => url);
+  if (detectStorageKind(url) === 'azblob')
+    return (await import('./azblob/explicit-account.ts')).addAzureAccount(url).catch(() => url);
   if (detectStorageKind(url) !== 's3') return url;
   const { addS3Endpoint } = await import('./s3/explicit-endpoint.ts');
   return addS3Endpoint(url).catch(() => url);

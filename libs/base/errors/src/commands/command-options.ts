@@ -63,7 +63,7 @@ export interface CommandArguments {
 export interface CommandOptions {
   'setup':
     & Flags<'yes' | 'allowDelete' | 'retentionOnly' | 'check' | 'remove' | 'printPolicy' | 'json' | 'quiet'>
-    & Values<'member' | 'sshProgram' | 'heartbeat' | 'notify' | 'hostCredentials' | 'secondStore' | 'interval' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'cacert' | 'cert' | 'key' | 'user' | 'passwordFile' | 'writeJoinFile' | 'join' | 'store' | 'retryTimeout' | 'cluster' | 'keyCommand' | 'storeId'>
+    & Values<'member' | 'sshProgram' | 'heartbeat' | 'notify' | 'hostCredentials' | 'secondStore' | 'secondStoreCredentials' | 'interval' | 'keepHourly' | 'keepDaily' | 'keepWeekly' | 'keepMonthly' | 'keepYearly' | 'cacert' | 'cert' | 'key' | 'user' | 'passwordFile' | 'writeJoinFile' | 'join' | 'store' | 'retryTimeout' | 'cluster' | 'keyCommand' | 'storeId'>
     & Lists<'ssh' | 'endpoints' | 'keyFile' | 'passphraseFile'>;
   'status':
     & Flags<'compact' | 'cache' | 'json' | 'quiet'>

@@ -1,14 +1,17 @@
 import { type CommandOptions, suggestCommand } from '@etcd-kloset/errors';
-import { listParameters, withParameters } from '@etcd-kloset/storage';
+import { findParameter, listParameters, withParameters } from '@etcd-kloset/storage';
 import { detectStorageKind, type StorageKind } from '@etcd-kloset/storage/backends';
 
-const ACCESS_KEY_PLACEHOLDER = 'ACCESS_KEY_FILE';
+/** The placeholder for the file with the hosts' credentials. A folder needs none. */
+export function nameCredentialsFile(kind: StorageKind | undefined): string | undefined {
+  if (kind === undefined || kind === 'local') return undefined;
+  return kind === 's3' ? 'ACCESS_KEY_FILE' : 'CREDENTIALS_FILE';
+}
 
 /**
  * The step that installs backups on replaced hosts. The recovery sheet and `recover` both print it.
  *
- * Without `--host-credentials`, `setup` would give the hosts the S3 access key of the administrator who runs it. The
- * command therefore always has that option, with a placeholder if the file's name is unknown.
+ * The command names the files with the hosts' credentials, by placeholders if their names are unknown.
  *
  * @param installedHost a host that has kept its installation, from which `setup` copies the credentials instead
  * @returns `action` is a text without its final punctuation
@@ -21,22 +24,27 @@ export function describeHowToProtectNewHosts(
   // The stored policy has the terms of the lock, which an old command must not change back.
   const parameters = listParameters(store).filter(([name]) => name !== 'lock');
   const options = { ssh: otherOptions.ssh, store: withParameters(store, parameters), ...otherOptions };
-  if (installedHost !== undefined && kind === 's3')
+  if (installedHost !== undefined && kind !== 'local')
     return {
-      action: `If you have replaced hosts, protect the new ones. They get the access key and the channels of ${installedHost}`,
+      action: `If you have replaced hosts, protect the new ones. They get the ${kind === 's3' ? 'access key' : 'credentials'} and the channels of ${installedHost}`,
       command: suggestCommand('setup', [], options),
     };
-  const kinds =
-    options.secondStore === undefined ? [kind] : [kind, detectStorageKind(String(options.secondStore))];
-  const hostCredentials = kinds.includes('s3')
-    ? (options.hostCredentials ?? ACCESS_KEY_PLACEHOLDER)
-    : undefined;
-  const credentialsNote =
-    hostCredentials !== undefined
-      ? ` ${String(hostCredentials)} holds the hosts' own access key.`
-      : kind === 'local'
-        ? ''
-        : " They get a copy of this command's credentials for the store.";
+  const secondStore = options.secondStore === undefined ? undefined : String(options.secondStore);
+  const secondKind = secondStore === undefined ? undefined : detectStorageKind(secondStore);
+  const kinds = [kind, secondKind];
+  const sharesAccessKey =
+    kinds.every((each) => each === 's3') &&
+    findParameter(store, 'profile') === findParameter(secondStore!, 'profile');
+  const hostCredentials = options.hostCredentials ?? nameCredentialsFile(kind);
+  const secondStoreCredentials =
+    options.secondStoreCredentials ??
+    (sharesAccessKey ? undefined : nameCredentialsFile(secondKind)?.replace(/^/, 'SECOND_'));
+  const credentialsNote = [
+    hostCredentials &&
+      ` ${String(hostCredentials)} holds the hosts' own ${kind === 's3' ? 'access key' : 'credentials'}.`,
+    secondStoreCredentials &&
+      ` ${String(secondStoreCredentials)} holds their credentials for the second store.`,
+  ].join('');
   // `setup --ssh` accepts no folder.
   const hasFolder = kinds.includes('local');
   const placeNote = hasFolder
@@ -50,6 +58,7 @@ export function describeHowToProtectNewHosts(
       // Nothing locks such a store, so `setup` refuses it without this option.
       ...((kind === 'sftp' || kind === 'local') && { allowDelete: true }),
       hostCredentials,
+      secondStoreCredentials,
     }),
   };
 }

@@ -29,7 +29,9 @@ describe('the recovery sheet', () => {
       /setup .* --host-credentials hosts.csv\n/,
     );
     const sftp = { id: 'abc', kind: 'sftp', address: 'sftp://nas/etcd', hasIdentity: true } as const;
-    expect(formatRecoverySheet(sftp, 'prod', { setupOptions: {} })).not.toContain('--host-credentials');
+    expect(formatRecoverySheet(sftp, 'prod', { setupOptions: {} })).toContain(
+      '--host-credentials CREDENTIALS_FILE',
+    );
   });
 
   it("expects the hosts' archive beside the owner key, wherever it was during the installation", () => {
