@@ -98,7 +98,7 @@ definitions:
 
 controller:
   # For BackupTarget resources: see docs/services/controller.md.
-  apiUrl: http://etcd-kloset-api
+  apiUrl: https://backups.example.net
   apiKeyFile: /etc/etcd-kloset/controller/api-key
   rules:
     - { namespaces: [payments-*], stores: [main], labels: { team: payments } }

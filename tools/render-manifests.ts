@@ -62,7 +62,7 @@ const PARTS: readonly Part[] = [
     files: { 'components/controller/controller.yaml': ['custom-resources', 'controller'] },
     values: {
       persistence: SHARED,
-      controller: { enabled: true, config: { apiUrl: 'http://api' } },
+      controller: { enabled: true, config: { apiUrl: 'https://api:80' } },
     },
     prefix: 'etcd-kloset-',
   },

@@ -57,6 +57,7 @@ allInOne:
 
 # Backs up the etcd of the kubeadm cluster that the chart is installed in. The pods that connect to etcd run on a
 # control-plane node and get its client certificate through hostPath volumes, so the namespace must allow those.
+# Its store must be remote, or on a volume that persistence.volumeName or persistence.existingClaim names.
 kubeadm:
   enabled: false
   # The cluster's name in the store.
@@ -140,7 +141,8 @@ apiKeys:
   # admin-hash, from `etcd-kloset services api-key`. `setup` also stores the key itself, as admin-key.
   existingSecret: etcd-kloset-api-keys
 definitions:
-  # signing.key and signing.key.pub, from `etcd-kloset services signing-key`. Needed if config.definitions refers to them.
+  # signing.key and signing.key.pub, from `etcd-kloset services signing-key`. Needed if config.definitions refers to them,
+  # and by the controller, whose TLS connections to the API they secure.
   # Optionally credentials.key, for config.definitions.credentialsKeyFile: /etc/etcd-kloset/definitions/credentials.key
   existingSecret: etcd-kloset-definitions
 remoteStores:
@@ -386,12 +388,12 @@ service:
 httpRoute:
   enabled: false
   annotations: {}
-  # [{ name: public, namespace: gateway, sectionName: https }]
+  # [{ name: public, namespace: gateway }]. An entry without sectionName or port selects the listeners on the port of publicUrl.
   parentRefs: []
   # 0s turns off the gateway's timeout, which would end downloads and event streams. Set null if it rejects this field.
   timeouts: { request: 0s }
 
-# The alternative to httpRoute. The API serves plain HTTP, so terminate TLS at the ingress.
+# The alternative to httpRoute. Each host needs an entry in `tls`.
 ingress:
   enabled: false
   className: ''
@@ -400,6 +402,8 @@ ingress:
   hosts: []
   # [{ hosts: [backups.example.net], secretName: backups-tls }]
   tls: []
+  # Allows hosts without such an entry, if a load balancer or an annotation provides their TLS.
+  terminatesTlsElsewhere: false
 
 networkPolicy:
   # Denies all traffic that is not listed here.

@@ -1,6 +1,5 @@
-import { parse } from 'yaml';
 import { text } from '../shipping/support/repository.ts';
-import { APPLY_VALUES, editValues, WRITE_VALUES } from './support/chart-installation.ts';
+import { APPLY_VALUES, editValues, readChartValues, WRITE_VALUES } from './support/chart-installation.ts';
 import { S3_CREDENTIALS } from './support/minio.ts';
 import { useCluster } from './support/test-cluster.ts';
 import { waitFor } from './support/wait.ts';
@@ -21,11 +20,6 @@ const VERIFIED = /^ok +Backup of kubernetes: snapshot \S+, revision \d+, proof: 
 const GENERATED = ['redis', 'api-keys', 'definitions', 'writer-key', 'keeper-key'].map(
   (name) => `etcd-kloset-${name}`,
 );
-
-/** The first values under a heading of the chart's page. */
-function readChartValues(heading: string): object {
-  return parse(/```yaml\n([^]*?)```/.exec(text(CHART_PAGE).split(`## ${heading}\n`)[1]!)![1]!) as object;
-}
 
 // The tests build on each other, in the order of the pages.
 describe('the commands of the chapters for a fleet, and of the chart’s page', () => {

@@ -4,11 +4,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { requireEtcd } from '@etcd-kloset/testing';
 import { schemalessCrd } from '../compat/support/schemaless-crd.ts';
 import { text } from '../shipping/support/repository.ts';
+import { capturePodTraffic } from './support/capture.ts';
+import { APPLY_VALUES, readChartValues, runHelmTest } from './support/chart-installation.ts';
 import { ENDPOINTS, HostedEtcd, NAMESPACE, PREFIX, TLS } from './support/hosted-etcd.ts';
 import { installWithRestores, RESTORE_PAGE, RestoreRuns } from './support/restore-runs.ts';
 import { useCluster } from './support/test-cluster.ts';
 import { waitFor } from './support/wait.ts';
 import { fillPlaceholders, readCommands, runInRepository } from './support/workstation.ts';
+
+const PASSWORD = 'marked-password-5f1c';
+const VALUE = 'marked-value-9d27';
+/** The marked texts, the beginning of the controller's API key, and what accompanies a client key and a ticket. */
+const SECRETS = [PASSWORD, VALUE, 'ek_controller_', 'BEGIN PRIVATE KEY', 'x-kloset-ticket'];
+const API_HOST = 'etcd-kloset-api.etcd-kloset.svc';
 
 // The tests build on each other.
 describe('a RestoreRun', () => {
@@ -16,35 +24,65 @@ describe('a RestoreRun', () => {
   let hosted: HostedEtcd;
   let runs: RestoreRuns;
   let snapshot: string;
+  let traffic: Buffer;
+
+  const capture = (work: () => Promise<void>): Promise<Buffer> =>
+    capturePodTraffic(cluster().hosts, cluster().controlPlanes[0]!, work);
+
+  /** Makes the controller send the marked password and a client key to the API. */
+  async function declareTargetWithPassword(name: string): Promise<void> {
+    const auth = { user: 'root', password: { secretName: 'marked' } };
+    await hosted.apply({
+      apiVersion: 'etcd-kloset.io/v1alpha1',
+      kind: 'BackupTarget',
+      metadata: { name },
+      spec: {
+        store: 'main',
+        endpoints: [`https://${name}.${NAMESPACE}.svc:2379`],
+        tls: TLS,
+        auth,
+        suspend: true,
+      },
+    });
+    await waitFor(`the BackupTarget ${name}`, () =>
+      hosted.kubectl(`wait backuptarget/${name} --for=condition=Ready`),
+    );
+  }
 
   it('restores deleted objects to a point in time, as the manual says', async () => {
     await installWithRestores(cluster());
     hosted = new HostedEtcd(cluster());
     runs = new RestoreRuns(cluster(), hosted);
     await hosted.install();
-    await hosted.tenant('create configmap one');
-    snapshot = await hosted.addTarget();
-    await hosted.tenant('create configmap two');
-    await sleep(25_000);
-    const time = new Date().toISOString();
-    await sleep(5000);
-    await hosted.tenant('delete configmap one two');
-    await hosted.tenant('create configmap later');
-    await sleep(25_000);
+    await hosted.kubectl(`create secret generic marked --from-literal=password=${PASSWORD}`);
     const before = await hosted.describeMembers();
 
-    const [create, wait] = readCommands(RESTORE_PAGE, 'Restore a StatefulSet');
-    const summary = await cluster().desk.sh(create!.replace('2026-11-24T14:05:00Z', time));
-    expect(summary).toContain(`Deployment ${NAMESPACE}/kube-apiserver`);
-    expect(await hosted.kubectl('get jobs,pvc -o name')).not.toContain('restore');
-    await cluster().desk.sh(summary.split('To approve it:\n')[1]!);
-    const status = await runs.finish('undo-deletion');
-    expect(status).toMatchObject({
-      phase: 'Complete',
-      outcome: 'Restored',
-      approval: { by: 'kubernetes-admin' },
+    traffic = await capture(async () => {
+      await runHelmTest(cluster());
+      await declareTargetWithPassword('first');
+      await hosted.tenant(`create configmap one --from-literal=value=${VALUE}`);
+      snapshot = await hosted.addTarget();
+      await hosted.tenant(`create configmap two --from-literal=value=${VALUE}`);
+      await sleep(25_000);
+      const time = new Date().toISOString();
+      await sleep(5000);
+      await hosted.tenant('delete configmap one two');
+      await hosted.tenant('create configmap later');
+      await sleep(25_000);
+
+      const [create, wait] = readCommands(RESTORE_PAGE, 'Restore a StatefulSet');
+      const summary = await cluster().desk.sh(create!.replace('2026-11-24T14:05:00Z', time));
+      expect(summary).toContain(`Deployment ${NAMESPACE}/kube-apiserver`);
+      expect(await hosted.kubectl('get jobs,pvc -o name')).not.toContain('restore');
+      await cluster().desk.sh(summary.split('To approve it:\n')[1]!);
+      const status = await runs.finish('undo-deletion');
+      expect(status).toMatchObject({
+        phase: 'Complete',
+        outcome: 'Restored',
+        approval: { by: 'kubernetes-admin' },
+      });
+      await cluster().desk.sh(wait!);
     });
-    await cluster().desk.sh(wait!);
 
     expect(await hosted.listConfigMaps()).toBe('one two');
     const after = await hosted.describeMembers();
@@ -56,6 +94,26 @@ describe('a RestoreRun', () => {
     const events = await hosted.kubectl('get events --field-selector involvedObject.kind=RestoreRun');
     for (const step of ['StopEtcd', 'VerifyCluster', 'AwaitBackup', 'kubernetes-admin approved'])
       expect(events).toContain(step);
+  });
+
+  it("has sent no secret in plain text between the chart's pods, during those backups and that restore", async () => {
+    expect(await hosted.tenant("get configmaps one two -o 'jsonpath={.items[*].data.value}'")).toBe(
+      `${VALUE} ${VALUE}`,
+    );
+    expect([...SECRETS, 'ek_admin_'].filter((secret) => traffic.includes(secret))).toEqual([]);
+    // The capture has the Jobs' TLS handshakes, the commands to Redis, and the uploads to the bucket.
+    const expected = [
+      `\0${String.fromCharCode(API_HOST.length)}${API_HOST}`,
+      'evalsha',
+      'PUT /etcd-backups/',
+    ];
+    expect(expected.filter((each) => traffic.includes(each))).toEqual(expected);
+  });
+
+  it('has a route that serves only HTTPS, although the Gateway also listens for plain HTTP', async () => {
+    const readStatus = (scheme: string): Promise<string> =>
+      cluster().desk.sh(`curl -s -o /dev/null -w '%{http_code}' ${scheme}://backups.example.net/v1/stores`);
+    expect([await readStatus('https'), await readStatus('http')]).toEqual(['401', '404']);
   });
 
   it('restores nothing when its approved manifest is applied again, and refuses forgeries', async () => {
@@ -199,5 +257,18 @@ describe('a RestoreRun', () => {
     await hosted.kubectl('scale deployment kube-apiserver --replicas 1');
     expect(await hosted.listConfigMaps()).toBe('one');
     expect(new Set((await hosted.describeMembers()).clusterIds).size).toBe(1);
+  });
+
+  it('uses plain HTTP if the user chooses that, and the same capture then shows every secret', async () => {
+    await cluster().desk.writeFile('plain.json', JSON.stringify(readChartValues('TLS inside the cluster')));
+    const files = ['controller', 'restores', 'plain'].map((name) => `--values ~/${name}.json`);
+    await runInRepository(cluster().desk, `${APPLY_VALUES.trim()} --timeout 10m ${files.join(' ')}`);
+
+    const plainTraffic = await capture(async () => {
+      await declareTargetWithPassword('second');
+      const into = { prefix: PREFIX, clients: [{ name: 'kube-apiserver' }] };
+      expect(await runs.restore('plain', { snapshot }, into)).toMatchObject({ outcome: 'Restored' });
+    });
+    expect(SECRETS.filter((secret) => plainTraffic.includes(secret))).toEqual(SECRETS);
   });
 });

@@ -23,7 +23,7 @@ async function renderRoute(changes: object, api: object = {}): Promise<KubeObjec
 await describeWith(provideTool('helm'), 'the API of the chart', () => {
   it('has a route for its public address, without a timeout', async () => {
     expect(await renderRoute({})).toEqual({
-      parentRefs: [{ name: 'public', namespace: 'gateway' }],
+      parentRefs: [{ name: 'public', namespace: 'gateway', port: 443 }],
       hostnames: ['backups.example.net'],
       rules: [
         {
@@ -37,6 +37,7 @@ await describeWith(provideTool('helm'), 'the API of the chart', () => {
 
   it('is served below the path of its public address', async () => {
     expect(await renderRoute({}, { publicUrl: 'https://Tools.example.net:8443/kloset/' })).toMatchObject({
+      parentRefs: [{ port: 8443 }],
       hostnames: ['tools.example.net'],
       rules: [
         {
@@ -49,6 +50,34 @@ await describeWith(provideTool('helm'), 'the API of the chart', () => {
 
   it.each(['https://10.0.0.9', 'https://[fd00::9]:8443'])('has no host name for %s', async (publicUrl) => {
     expect(await renderRoute({}, { publicUrl })).not.toHaveProperty('hostnames');
+  });
+
+  it('attaches the route only to the HTTPS port, unless an entry names its listener', async () => {
+    const [unnamed, ...named] = [{ name: 'a' }, { name: 'b', sectionName: 'web' }, { name: 'c', port: 8443 }];
+    const httpRoute = { enabled: true, parentRefs: [unnamed, ...named] };
+    expect(await renderRoute({ httpRoute }, { publicUrl: 'https://[fd00::9]' })).toHaveProperty(
+      'parentRefs',
+      [{ name: 'a', port: 443 }, ...named],
+    );
+  });
+
+  const renderIngress = (values: object): Promise<KubeObject[]> =>
+    render({ ingress: { enabled: true, hosts: [{ host: 'backups.example.net' }], ...values } });
+
+  it.each([{}, { tls: [{ hosts: ['other.example.net', '*.net'] }] }, { terminatesTlsElsewhere: null }])(
+    'refuses an Ingress whose host has no TLS: %j',
+    async (values) => {
+      await expect(renderIngress(values)).rejects.toThrow('would serve backups.example.net without TLS');
+    },
+  );
+
+  it.each([
+    { tls: [{ hosts: ['backups.example.net'] }] },
+    { tls: [{ hosts: ['other.example.net'] }, { hosts: ['*.example.net'] }] },
+    { tls: [{ secretName: 'for-all-hosts' }] },
+    { terminatesTlsElsewhere: true },
+  ])('has an Ingress with %j', async (values) => {
+    expect((await renderIngress(values)).map(({ kind }) => kind)).toContain('Ingress');
   });
 
   it('has a route without timeouts for a gateway that rejects them', async () => {

@@ -70,7 +70,12 @@ await describeWith(tools, 'the all-in-one pod of the chart', ([{ etcd }, redis])
   needs('root', 'mount', { program: 'ip' }).it(
     'backs up a kubeadm node in an IPv6-only network, as a user that OpenShift assigns',
     async () => {
-      const values = { image: { name: 'x' }, allInOne: { enabled: true }, kubeadm: { enabled: true } };
+      const values = {
+        image: { name: 'x' },
+        allInOne: { enabled: true },
+        kubeadm: { enabled: true },
+        persistence: { existingClaim: 'backups' },
+      };
       const objects = parseObjects(await helmTemplate(values));
       const configuration = objects.flatMap(({ data }) => data?.['etcd-kloset.yaml'] ?? [])[0]!;
       const certificates = await makeCertificates(at('certificates'));

@@ -71,7 +71,7 @@ await describeWith(
       expect(readSettings(on)).toEqual({
         enabled: true,
         image: expect.stringMatching(/.:./) as string,
-        apiUrl: expect.stringMatching(/^http:\/\/unnamed-api\.etcd-kloset\.svc:\d+$/) as string,
+        apiUrl: expect.stringMatching(/^https:\/\/unnamed-api\.etcd-kloset\.svc:\d+$/) as string,
       });
     });
 

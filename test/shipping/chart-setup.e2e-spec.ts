@@ -176,6 +176,30 @@ await describeWith(
       await expect(render(changes)).rejects.toThrow(message);
     });
 
+    describe('and a store on a volume of the cluster that it backs up', () => {
+      const renderOnVolume = (persistence: object, stores: object = {}): Promise<KubeObject[]> =>
+        render({ persistence, config: { api: VALUES.config.api, stores } });
+      const offsite = { url: 's3://backups/offsite' };
+      const second = { url: '/var/lib/etcd-kloset/second' };
+
+      it.each([
+        [{}, {}],
+        [{ storageClass: 'fast' }, { offsite }],
+        [{}, { main: { replicateTo: ['second'] }, second }],
+      ])('is refused with %j and the stores %j', async (persistence, stores) => {
+        await expect(renderOnVolume(persistence, stores)).rejects.toThrow('would be lost with it');
+      });
+
+      it.each([
+        [{ volumeName: 'nfs' }, {}],
+        [{ existingClaim: 'nfs' }, {}],
+        [{}, { main: { replicateTo: ['offsite'] }, offsite }],
+        [{}, { main: offsite, second }],
+      ])('is accepted with %j and the stores %j', async (persistence, stores) => {
+        expect(findPod(await renderOnVolume(persistence, stores), 'api').name).toBe('unnamed-api');
+      });
+    });
+
     it('opens the ports that the configuration names', async () => {
       const stores = {
         main: { url: 's3://a/b?endpoint=http://minio.minio.svc:9000&region=x' },

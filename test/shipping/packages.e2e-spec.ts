@@ -27,7 +27,9 @@ beforeAll(async () => {
   const needed = ['jobs', 'client'].flatMap((name) =>
     Object.keys(manifest(`@etcd-kloset/${name}`)['dependencies'] as object),
   );
-  for (const name of [...needed, '@types/node'].filter((each) => !each.startsWith('@etcd-kloset/'))) {
+  for (const name of [...new Set(needed), '@types/node'].filter(
+    (each) => !each.startsWith('@etcd-kloset/'),
+  )) {
     mkdirSync(path.dirname(path.join(modules, name)), { recursive: true });
     symlinkSync(inRepository('node_modules', name), path.join(modules, name));
   }

@@ -16,6 +16,7 @@ import { createApiModule } from './api.module.ts';
 import { createAdminPageGuard } from './auth/access.guard.ts';
 import { AuthService } from './auth/auth.service.ts';
 import { RateLimitService } from './auth/rate-limit.service.ts';
+import { acceptTls } from './http/accept-tls.ts';
 import { applyConnectionLimits } from './http/connection-limits.ts';
 import { FILE_NAMES } from './http/secret-paths-token.ts';
 import {
@@ -90,6 +91,9 @@ function getServerUrl(app: NestExpressApplication): string {
 
 /** Creates the HTTP application without listening. @param module must include `createApiModule` */
 async function createApplication(module: DynamicModule, boot: Boot): Promise<NestExpressApplication> {
+  const { tls } = boot.config.api;
+  // The X.509 library is loaded only if it is needed.
+  const certificate = tls && (await (await import('./http/issue-certificate.ts')).issueCertificate(tls));
   const expressAdapter = new ExpressAdapter(createExpressApp(boot));
   // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- Nest's options are a plain object
   const app = await NestFactory.create<NestExpressApplication>(module, expressAdapter, {
@@ -116,6 +120,7 @@ async function createApplication(module: DynamicModule, boot: Boot): Promise<Nes
     sendProblem(error, request, response, boot.log, secretPathRedactor);
   }) satisfies ErrorRequestHandler);
   applyConnectionLimits(app.getHttpServer(), boot.shutdownController);
+  if (certificate !== undefined) acceptTls(app.getHttpServer(), certificate, boot.shutdownController.asked);
   return app;
 }
 

@@ -3,8 +3,9 @@ import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'no
 import { createServer, type Server } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import path from 'node:path';
+import { createServer as createTlsServer } from 'node:tls';
 import { type EtcdAccess, type FillVolumeTask, type RestoreTask } from '@etcd-kloset/kubernetes';
-import { describeWith, EtcdCluster, requireEtcd, ROOT } from '@etcd-kloset/testing';
+import { describeWith, EtcdCluster, makeCertificates, requireEtcd, ROOT } from '@etcd-kloset/testing';
 import { buildProgram, type Program } from './testing/program.ts';
 
 await describeWith(requireEtcd(), 'restore-job', (tools) => {
@@ -94,6 +95,23 @@ await describeWith(requireEtcd(), 'restore-job', (tools) => {
       expect(mode & 0o077).toBe(0);
       expect(await fill({ dataDir })).toMatch(/^FAILED .*is not empty/s);
       expect(statSync(database).ino).toBe(ino);
+    });
+
+    it('downloads over TLS with the CA that the task names, and refuses an http:// address outside loopback', async () => {
+      const { ca: caFile, server } = await makeCertificates(at('certificates'));
+      const certificate = { cert: readFileSync(server.cert), key: readFileSync(server.key) };
+      const tlsApi = createTlsServer(certificate, (socket) => api.emit('connection', socket));
+      await once(tlsApi.listen(0, '127.0.0.1'), 'listening');
+      const fillFrom = (apiUrl: string): Promise<string> =>
+        fill({ dataDir: at('tls'), source: { ...describeSource('whole'), apiUrl, caFile } });
+      try {
+        expect(await fillFrom('http://api.invalid')).toMatch(/^FAILED .*does not use TLS/s);
+        expect(await fillFrom(`https://127.0.0.1:${(tlsApi.address() as AddressInfo).port}`)).toContain(
+          'created',
+        );
+      } finally {
+        tlsApi.close();
+      }
     });
 
     it.each(['short', 'corrupt'])('writes no data directory from a %s download', async (ticket) => {

@@ -82,6 +82,24 @@ describe('a controller with several management clusters', () => {
     await untilConnected('helper,missing,home');
   });
 
+  it.each([
+    { apiUrl: 'http://api.invalid' },
+    {
+      apiUrl: 'https://api.invalid',
+      restores: { enabled: true, image: 'etcd-kloset', apiUrl: 'http://api.invalid' },
+    },
+  ])('does not start if it or its Jobs would send secrets without TLS: %j', (settings) => {
+    writeFileSync(at('api-key'), 'ek_test');
+    const kubeconfigFile = writeKubeconfig('home', { token: 'first' });
+    const config = buildConfigurationFromObject({
+      controller: { ...settings, apiKeyFile: at('api-key'), kubeconfigFile },
+    });
+    const log = createLogger({ service: 'controller', destination: { write: () => true } });
+    expect(() => (controller = openController({ config, log, health: createHealthRegistry() }))).toThrow(
+      'http://api.invalid does not use TLS',
+    );
+  });
+
   it('uses a renewed kubeconfig or token file as soon as the old token is rejected', async () => {
     const client = new KubeClient(findKubeconfig(writeKubeconfig('config', { token: 'first' })));
     const read = (): Promise<unknown> => client.get('/api/v1/namespaces/kube-system');

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { requireTls } from '@etcd-kloset/errors';
 import {
   type Background,
   type Configuration,
@@ -58,7 +59,8 @@ interface ControllerOptions {
 /**
  * Reconciles the resources of all configured management clusters, until it is closed.
  *
- * @throws ControllerError `controller.not-configured`, `controller.bad-kubeconfig`; PlatformError `secret.unreadable`
+ * @throws ControllerError `controller.not-configured`, `controller.bad-kubeconfig`; PlatformError `secret.unreadable`;
+ * KlosetError `http.unencrypted`
  */
 export function openController({
   config: { controller: config },
@@ -77,8 +79,10 @@ export function openController({
         advice: 'Set controller.restores.image.',
       },
     );
+  // The Jobs would refuse this address too, but only in the middle of a restore.
+  if (config.restores.enabled) requireTls(config.restores.apiUrl ?? config.apiUrl);
   const apiKey = readSecretSync(config.apiKeyFile, 'controller.apiKeyFile');
-  const api = createKlosetApi(config.apiUrl, apiKey);
+  const api = createKlosetApi(config.apiUrl, apiKey, config.apiPublicKeyFile);
   const homeClusterClient = createHomeClusterClient(config);
   const loopsPerManagementCluster = createManagementClients(config, homeClusterClient).map(([name, kube]) =>
     startReconcileLoops({ name, kube, config, api, apiKey, log }),

@@ -1,8 +1,6 @@
 /* The helper containers of the Helm chart: `installer setup`, `smoke-test` and `host-files`. The chart's templates pass the options. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { createClient } from '@etcd-kloset/client';
-import { directFetch } from '@etcd-kloset/http';
 import { formatFatalError } from '@etcd-kloset/platform';
 import { keepThreadPoolAwake } from '@etcd-kloset/timing';
 import { InstallerError } from './errors.ts';
@@ -22,7 +20,7 @@ async function run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv
   }
   if (command === 'host-files')
     return (await import('./collect-host-files.ts')).runHostFileCollectorLoop(args, log);
-  const { API_URL: url, API_KEY: apiKey } = env;
+  const { API_URL: url, API_KEY: apiKey, API_PUBLIC_KEY: publicKey } = env;
   if (command !== 'smoke-test' || url === undefined || apiKey === undefined)
     throw new InstallerError(
       'installer.usage',
@@ -43,8 +41,9 @@ async function run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv
       'kubeadm-cluster': { type: 'string' },
     },
   }).values;
+  const client = await (await import('./connect-to-api.ts')).connectToApi(url, apiKey, publicKey);
   await sleep(Number(startDelaySeconds) * 1000);
-  return (await runSmokeTest(createClient({ url, key: apiKey, fetch: directFetch }), {
+  return (await runSmokeTest(client, {
     clusters: clusterNames,
     kubeadmCluster,
     webhooks: webhookNames,

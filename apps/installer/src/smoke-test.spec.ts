@@ -31,7 +31,7 @@ async function runWithJob(
     log: (line: string) => void lines.push(line),
   };
   return [
-    await runSmokeTest(createClient({ url: 'http://api.invalid', fetch }), options),
+    await runSmokeTest(createClient({ url: 'https://api.invalid', fetch }), options),
     lines.slice(1).join('\n'),
   ];
 }

@@ -124,4 +124,14 @@ so every template includes this first. Including it again changes nothing.
 {{- fail (printf "setup.store is %q, but config.stores has no such store." $.Values.setup.store) }}
 {{- end }}
 {{- end }}
+{{- if and .Values.kubeadm.enabled (not (or .Values.persistence.existingClaim .Values.persistence.volumeName)) }}
+{{- $store := get .Values.config.stores (get .Values.config.clusters .Values.kubeadm.name).store | default dict }}
+{{- $urls := list $store.url }}
+{{- range $store.replicateTo }}{{ $urls = append $urls (dig . "url" "" $.Values.config.stores) }}{{ end }}
+{{- $isOnlyOnClaim := true }}
+{{- range $urls }}{{ if not (regexMatch "^(file://)?/var/lib/etcd-kloset(/|$)" (toString .)) }}{{ $isOnlyOnClaim = false }}{{ end }}{{ end }}
+{{- if $isOnlyOnClaim }}
+{{- fail (printf "The only backups of this cluster would be on a volume that it provisions itself, and would be lost with it. Give the store an S3, Azure or SFTP URL, or name a volume that you can read without the cluster in persistence.volumeName or persistence.existingClaim. For an existing installation, `kubectl -n %s get pvc %s` shows the volume's name." .Release.Namespace (include "etcd-kloset.claimName" .)) }}
+{{- end }}
+{{- end }}
 {{- end }}

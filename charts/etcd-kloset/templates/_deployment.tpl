@@ -9,7 +9,7 @@ With `allInOne`, the API's Deployment runs all workers too, and mounts their key
 {{- $own := .values }}
 {{- $name := printf "%s-%s" (include "etcd-kloset.fullname" .root) .service }}
 {{- $readsClusters := not (empty (include "etcd-kloset.connectsToEtcd" .service)) }}
-{{- $readsDefinitions := or $readsClusters (eq .service "store-keeper") }}
+{{- $readsDefinitions := or $readsClusters (has .service (list "store-keeper" "controller")) }}
 {{- $hasWriterKey := has .service (list "api" "snapshot-worker" "chunk-worker" "follower") }}
 {{- $isController := eq .service "controller" }}
 {{- $reachesStores := not (has .service (list "chunk-worker" "controller")) }}
@@ -97,8 +97,6 @@ spec:
             - { name: http, containerPort: {{ $all.config.api.listen.port }} }
             {{- end }}
             - { name: ops, containerPort: {{ $all.config.ops.port }} }
-          {{- $moreEnv := include "etcd-kloset.optionalEnv" . }}
-          {{- if or (not $isController) $moreEnv }}
           env:
             {{- if not $isController }}
             - name: ADMIN_KEY_HASH
@@ -110,10 +108,9 @@ spec:
             # The default, one per CPU of the node, could exceed the memory limit. Each chunk needs about 150 MiB.
             - { name: ETCD_KLOSET_WORKERS_CHUNK_CONCURRENCY, value: {{ . | quote }} }
             {{- end }}
-            {{- with $moreEnv }}
+            {{- range compact (list (include "etcd-kloset.apiTlsEnv" .) (include "etcd-kloset.optionalEnv" .)) }}
             {{- . | nindent 12 }}
             {{- end }}
-          {{- end }}
           securityContext:
             {{- toYaml ($own.securityContext | default $all.securityContext) | nindent 12 }}
           {{- if eq $service "api" }}
@@ -224,7 +221,7 @@ spec:
           secret: { secretName: {{ $all.definitions.existingSecret }}, defaultMode: 288, optional: {{ empty $all.setup.recipient }} }
         {{- else if $readsDefinitions }}
         {{- /* Services that connect to etcd also get the credentials key, if one is configured. */}}
-        # This service gets only the public key, to verify cluster definitions.
+        # This service gets only the public key, to verify {{ $isController | ternary "the API's certificate" "cluster definitions" }}.
         - name: definitions
           secret:
             secretName: {{ $all.definitions.existingSecret }}

@@ -180,12 +180,11 @@ app.kubernetes.io/component: redis
 
 {{/* The controller's configuration file. It contains no stores, clusters or keys. */}}
 {{- define "etcd-kloset.controllerConfig" -}}
-{{- $api := printf "http://%s-api:%v" (include "etcd-kloset.fullname" .) .Values.service.port }}
-{{- $controller := merge dict (omit .Values.controller.config "apiUrl") (dict "apiUrl" (.Values.controller.config.apiUrl | default $api)) }}
+{{- $controller := deepCopy (omit .Values.controller.config "apiUrl") }}
 {{- if .Values.controller.restores.enabled }}
 {{- /* Of the per-service images, only that of the drill worker contains etcdutl. */}}
 {{- $image := (include "etcd-kloset.image" (dict "root" . "service" "drill-worker") | fromYaml).image }}
-{{- $fromAnywhere := printf "http://%s-api.%s.svc:%v" (include "etcd-kloset.fullname" .) .Release.Namespace .Values.service.port }}
+{{- $fromAnywhere := printf "https://%s-api.%s.svc:%v" (include "etcd-kloset.fullname" .) .Release.Namespace .Values.service.port }}
 {{- $_ := set $controller "restores" (merge (dict "enabled" true) ($controller.restores | default dict) (dict "image" $image "apiUrl" $fromAnywhere)) }}
 {{- end }}
 {{- with include "etcd-kloset.onDemandRoles" . | fromJson }}{{ $_ := set $controller "bindRoles" (keys . | sortAlpha) }}{{ end }}

@@ -16,7 +16,14 @@ metadata:
   {{- end }}
 spec:
   parentRefs:
-    {{- toYaml .parentRefs | nindent 4 }}
+    {{- /* An entry that names no listener would attach the route to all of them, including one for plain HTTP. */}}
+    {{- range .parentRefs }}
+    {{- $port := dict }}
+    {{- if and (eq $url.scheme "https") (not .sectionName) (not .port) }}
+    {{- $port = dict "port" (regexFind ":[0-9]+$" $url.host | trimPrefix ":" | default 443 | int) }}
+    {{- end }}
+    - {{ toJson (merge $port .) }}
+    {{- end }}
   {{- /* Gateway API accepts no IP address as a host name. */}}
   {{- if not (regexMatch "^[0-9.]+$|:" $url.hostname) }}
   hostnames: [{{ lower $url.hostname | quote }}]

@@ -1,6 +1,16 @@
 {{- include "etcd-kloset.applyDefaults" . }}
 {{- with .Values.ingress }}
 {{- if .enabled }}
+{{- range ternary list .hosts (not (empty .terminatesTlsElsewhere)) }}
+{{- $names := list .host (regexReplaceAll "^[^.]+" .host "*") }}
+{{- $hasTls := false }}
+{{- range $.Values.ingress.tls }}
+{{- if or (not .hosts) (has (first $names) .hosts) (has (last $names) .hosts) }}{{ $hasTls = true }}{{ end }}
+{{- end }}
+{{- if not $hasTls }}
+{{- fail (printf "The Ingress would serve %s without TLS. List that host in ingress.tls. If a load balancer or an annotation provides TLS, set ingress.terminatesTlsElsewhere to true." .host) }}
+{{- end }}
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

@@ -35,7 +35,9 @@ spec:
         - --webhook={{ .name }}
         {{- end }}
       env:
-        - { name: API_URL, value: 'http://{{ $fullname }}-api:{{ .Values.service.port }}' }
+        - { name: API_URL, value: {{ include "etcd-kloset.apiUrl" . | quote }} }
+        - name: API_PUBLIC_KEY
+          valueFrom: { secretKeyRef: { name: {{ .Values.definitions.existingSecret }}, key: signing.key.pub } }
         - name: API_KEY
           valueFrom: { secretKeyRef: { name: {{ .Values.apiKeys.existingSecret }}, key: admin-key } }
       securityContext:

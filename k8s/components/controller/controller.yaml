@@ -570,7 +570,6 @@ data:
   etcd-kloset.yaml: |
     controller:
       apiKeyFile: /etc/etcd-kloset/controller/api-key
-      apiUrl: http://api
       discover: []
       rules: []
     log: {}
@@ -663,6 +662,12 @@ spec:
           image: etcd-kloset/controller:0.7.0
           ports:
             - { name: ops, containerPort: 9464 }
+          env:
+            - { name: ETCD_KLOSET_CONTROLLER_API_URL, value: 'https://api:80' }
+            - {
+                name: ETCD_KLOSET_CONTROLLER_API_PUBLIC_KEY_FILE,
+                value: /etc/etcd-kloset/definitions/signing.key.pub,
+              }
           securityContext:
             allowPrivilegeEscalation: false
             capabilities:
@@ -701,9 +706,17 @@ spec:
                 readOnly: true,
               }
             - { name: controller-key, mountPath: /etc/etcd-kloset/controller, readOnly: true }
+            - { name: definitions, mountPath: /etc/etcd-kloset/definitions, readOnly: true }
             - { name: tmp, mountPath: /tmp }
       # defaultMode 288 is octal 0440.
       volumes:
         - { name: config, configMap: { name: etcd-kloset-controller-config } }
         - { name: controller-key, secret: { secretName: etcd-kloset-controller-key, defaultMode: 288 } }
+        # This service gets only the public key, to verify the API's certificate.
+        - name: definitions
+          secret:
+            secretName: etcd-kloset-definitions
+            defaultMode: 288
+            optional: true
+            items: [{ key: signing.key.pub, path: signing.key.pub }]
         - { name: tmp, emptyDir: { sizeLimit: 256Mi } }

@@ -8,3 +8,13 @@ resources:
   - controller.yaml
 images:
   - { name: etcd-kloset/controller, newTag: 0.7.0 }
+patches:
+  # The API certifies itself with the key in the Secret etcd-kloset-definitions, and the controller connects with TLS.
+  - target: { kind: Deployment, labelSelector: app.kubernetes.io/component=api }
+    patch: |
+      - op: add
+        path: /spec/template/spec/containers/0/env/-
+        value: { name: ETCD_KLOSET_API_TLS_SIGNING_KEY_FILE, value: /etc/etcd-kloset/definitions/signing.key }
+      - op: add
+        path: /spec/template/spec/containers/0/env/-
+        value: { name: ETCD_KLOSET_API_TLS_HOST_NAMES, value: 'api,api.etcd-kloset.svc,api.etcd-kloset.svc.cluster.local' }

@@ -1,6 +1,7 @@
 /* The installation of the manual's chart page, from which the disaster scenarios start. */
 import { parse, stringify } from 'yaml';
 import { type ManualValues } from '../../shipping/support/manual-values.ts';
+import { text } from '../../shipping/support/repository.ts';
 import { type Host, type ShellResult } from './hosts.ts';
 import { type TestCluster } from './test-cluster.ts';
 import { readCommands, runInRepository } from './workstation.ts';
@@ -9,6 +10,13 @@ const PAGE = 'docs/services/kubernetes.md';
 export const WRITE_VALUES = readCommands(PAGE, 'Write the values').join('');
 export const [APPLY_VALUES] = readCommands(PAGE, 'Install with Helm') as [string];
 const [test] = readCommands(PAGE, 'Test the installation');
+
+/** The first values under a heading of the chart's page. */
+export function readChartValues(heading: string): object {
+  return parse(
+    /```yaml\n([^]*?)```/.exec(text('docs/services/chart.md').split(`## ${heading}\n`)[1]!)![1]!,
+  ) as object;
+}
 
 /** Edits the values file, as the manual asks its reader to. */
 export async function editValues(

@@ -31,6 +31,10 @@ spec:
       port: 443
       tls: { certificateRefs: [{ name: backups-tls }] }
       allowedRoutes: { namespaces: { from: All } }
+    - name: http
+      protocol: HTTP
+      port: 80
+      allowedRoutes: { namespaces: { from: All } }
 `;
 
 export async function resolveApiName(host: Host): Promise<void> {
@@ -60,6 +64,6 @@ export async function createGateway({ desk }: Hosts): Promise<void> {
   await waitFor('the Gateway', () => desk.sh('kubectl apply -f -', GATEWAY));
   await desk.sh(`systemctl stop gateway || true
     systemd-run --collect --unit gateway --setenv KUBECONFIG="$KUBECONFIG" /share/bin/traefik --global.checkNewVersion=false \\
-      --entryPoints.https.address=:443 --entryPoints.https.http.tls --providers.kubernetesGateway --providers.kubernetesIngress
+      --entryPoints.http.address=:80 --entryPoints.https.address=:443 --entryPoints.https.http.tls --providers.kubernetesGateway --providers.kubernetesIngress
     kubectl -n gateway wait gateway/public --for condition=Programmed --timeout 5m`);
 }

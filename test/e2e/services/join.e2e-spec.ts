@@ -300,15 +300,22 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
     await expect(readCluster('outside')).rejects.toMatchObject({ code: 'cluster.unknown' });
   });
 
-  it('reaches the API through the proxy that the environment names', async () => {
+  it('reaches the API through the proxy that the environment names, and without TLS only if the user allows it', async () => {
     const proxy = await ForwardProxy.start();
     const target = `api.example.test:${new URL(system.apiUrl).port}`;
-    const round = runCommand(['join', '--host-root', stranger.root, '--cluster', 'proxied'], {
-      ETCD_KLOSET_API: `http://${target}`,
-      ETCD_KLOSET_API_KEY: system.apiKey,
-      HTTP_PROXY: proxy.host,
-    }).finally(() => proxy.stop());
-    await expectRefusal(round, 'no known join key');
+    const runRound = (allowedHosts: string) =>
+      runCommand(['join', '--host-root', stranger.root, '--cluster', 'proxied'], {
+        ETCD_KLOSET_API: `http://${target}`,
+        ETCD_KLOSET_API_KEY: system.apiKey,
+        ETCD_KLOSET_ALLOW_HTTP: allowedHosts,
+        HTTP_PROXY: proxy.host,
+      });
+    try {
+      await expectRefusal(runRound(''), 'ETCD_KLOSET_ALLOW_HTTP=api.example.test');
+      await expectRefusal(runRound('api.example.test'), 'no known join key');
+    } finally {
+      proxy.stop();
+    }
     expect(proxy.targets).toEqual([target]);
   });
 

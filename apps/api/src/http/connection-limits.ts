@@ -6,7 +6,7 @@ import { type Stop } from '@etcd-kloset/platform';
 import { ApiError } from '../api-error.ts';
 import { toProblem } from './problem.filter.ts';
 
-const HEADERS_MS = 15_000;
+export const HEADERS_MS = 15_000;
 /** The limit for receiving a whole request. Responses have no time limit. */
 const REQUEST_MS = 60_000;
 /**

@@ -1,8 +1,8 @@
 /* The command line's one client of the API, for `--api`, `join` and the Jobs of a RestoreRun. */
 import { type IncomingMessage } from 'node:http';
 import { ApiProblem } from '@etcd-kloset/client';
-import { isKlosetError, KlosetError } from '@etcd-kloset/errors';
-import { HttpClient, HttpError, readBody } from '@etcd-kloset/http';
+import { isKlosetError, KlosetError, requireTls } from '@etcd-kloset/errors';
+import { type CaFile, HttpClient, HttpError, readBody } from '@etcd-kloset/http';
 import { classifyConnectionError, StorageError, type StorageErrorCode } from '@etcd-kloset/storage';
 import { CliError } from '../cli-error.ts';
 
@@ -13,6 +13,8 @@ const TEMPORARY_STORAGE_CODES = ['storage.unreachable', 'storage.busy', 'storage
 interface ApiClientOptions {
   readonly url: string;
   readonly key?: string;
+  /** CAs to trust in addition to the system's. */
+  readonly caFile?: CaFile | undefined;
   /** A connection that is idle for this long counts as dead. Default: two minutes. */
   readonly idleMs?: number;
   /** What this caller's user can do if the API does not answer, or its certificate is not trusted. */
@@ -42,8 +44,10 @@ interface ApiClient {
   close(): void;
 }
 
-export function createApiClient({ url, key, idleMs = IDLE_MS, advice }: ApiClientOptions): ApiClient {
-  const client = new HttpClient({ keepAlive: true, idleMs });
+/** @throws KlosetError `http.unencrypted`; HttpError `http.bad-ca` */
+export function createApiClient({ url, key, caFile, idleMs = IDLE_MS, advice }: ApiClientOptions): ApiClient {
+  requireTls(url);
+  const client = new HttpClient({ keepAlive: true, idleMs, caFile });
   return {
     async send(method, path, { body, headers, signal }, read) {
       try {

@@ -46,9 +46,6 @@ export async function withApiConnection<T>(
     throw new UsageError('--api needs --cluster.', 'Give --cluster NAME, or set ETCD_KLOSET_CLUSTER.');
   const key = keysByFile.get(apiKeyFile ?? '') ?? (await readApiKey(apiKeyFile, environment, report.warn));
   if (apiKeyFile !== undefined && !isReusableKeyPath(apiKeyFile)) keysByFile.set(apiKeyFile, key);
-  const { protocol, hostname } = new URL(url);
-  if (protocol === 'http:' && !/^(localhost|127\.[\d.]+|\[::1\])$/.test(hostname))
-    report.warn(`${url} does not use TLS, so the API key and the keys of the backups are sent unencrypted`);
   const client = createApiClient({ url, key, advice: ADVICE });
   const post: ApiConnection['post'] = (path, request, read) =>
     client.send('POST', `/v1/clusters/${encodeURIComponent(cluster)}/${path}`, request, read);

@@ -1,6 +1,6 @@
 /* Reads the variables of this host's backup.env. Commands load this module on demand. */
 import path from 'node:path';
-import { describeError, suggestClosestName } from '@etcd-kloset/errors';
+import { ALLOW_HTTP_VARIABLE, describeError, suggestClosestName } from '@etcd-kloset/errors';
 import {
   CONFIG_FILES,
   findConfigFolder,
@@ -16,7 +16,12 @@ import { listEnvVariableNames } from '../options/option.ts';
 import { type Environment } from '../options/resolve-options.ts';
 
 const PREFIX = 'ETCD_KLOSET_';
-const VARIABLES_WITHOUT_OPTION = ['ETCD_KLOSET_PASSWORD', 'ETCDCTL_PASSWORD', 'ETCDCTL_API'];
+const VARIABLES_WITHOUT_OPTION = [
+  ALLOW_HTTP_VARIABLE,
+  'ETCD_KLOSET_PASSWORD',
+  'ETCDCTL_PASSWORD',
+  'ETCDCTL_API',
+];
 
 /**
  * Returns the host's variables that the environment lacks, and warns about lines that have no effect.

@@ -16,7 +16,8 @@ const IDLE_MS = 600_000;
 
 const ADVICE = {
   unreachable: 'Check that the network policies of this namespace let the Job reach the API.',
-  untrusted: "Add the CA of its certificate to the Job's image",
+  untrusted:
+    "Check controller.apiPublicKeyFile. For the certificate of a gateway, add its CA to the Job's image",
 };
 
 /**
@@ -31,9 +32,10 @@ export async function downloadWithTicket(
   { report, signal }: JobContext,
 ): Promise<string> {
   const file = path.join(source.scratchFolder, 'snapshot.db');
+  const caFile = source.caFile === undefined ? undefined : { setting: 'source.caFile', file: source.caFile };
   for (let attempt = 0, failureCount = 0; ; attempt++) {
     if (attempt > 0) await sleep(RETRY_DELAY_MS, undefined, { signal });
-    const client = createApiClient({ url: source.apiUrl, idleMs: IDLE_MS, advice: ADVICE });
+    const client = createApiClient({ url: source.apiUrl, caFile, idleMs: IDLE_MS, advice: ADVICE });
     try {
       const headers = { 'x-kloset-ticket': (await readFile(source.ticketFile, 'utf8')).trim() };
       // The file is written outside `send`, which would blame the connection for a full disk.

@@ -9,6 +9,7 @@ import {
   ApiProblem,
 } from '@etcd-kloset/client';
 import { directFetch } from '@etcd-kloset/http';
+import { readApiCa } from './read-api-ca.ts';
 
 type Schemas = components['schemas'];
 export type ClusterView = Schemas['Cluster'];
@@ -83,12 +84,11 @@ export function isPermanentApiError(error: unknown): error is ApiProblem & { rea
   return error.status >= 400 && error.status < 429 && !TEMPORARY_ERROR_CODES.includes(error.code);
 }
 
-export function createKlosetApi(url: string, key: string): KlosetApi & RestoreApi {
-  const client: KlosetClient = createClient({
-    url,
-    key,
-    fetch: (request) => fetchWithRateLimitRetry(request),
-  });
+/** @throws KlosetError `http.unencrypted` */
+export function createKlosetApi(url: string, key: string, apiPublicKeyFile?: string): KlosetApi & RestoreApi {
+  const send = async (request: Request, timeoutMs = TIMEOUT_MS): Promise<Response> =>
+    fetchWithRateLimitRetry(request, timeoutMs, await readApiCa({ apiPublicKeyFile }));
+  const client: KlosetClient = createClient({ url, key, fetch: (request) => send(request) });
   const buildClusterParams = (cluster: string) => ({ path: { cluster } });
   return {
     async listClustersWithLabels(labels) {
@@ -144,7 +144,7 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
       bodyOf(
         client.GET('/v1/snapshots/{snapshot}/restore-plan', {
           params: { path: { snapshot }, query },
-          fetch: (request) => fetchWithRateLimitRetry(request, PLAN_TIMEOUT_MS),
+          fetch: (request) => send(request, PLAN_TIMEOUT_MS),
         }),
       ),
     async replaceReportedProblems(source, items) {
@@ -167,7 +167,7 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
         client.POST('/v1/snapshots/{snapshot}/pin', {
           params: { path: { snapshot }, query: { cluster } },
           body: { until },
-          fetch: (request) => fetchWithRateLimitRetry(request, timeoutMs),
+          fetch: (request) => send(request, timeoutMs),
         }),
       ),
     issueTicket: (snapshot, body) =>
@@ -179,9 +179,13 @@ export function createKlosetApi(url: string, key: string): KlosetApi & RestoreAp
  * Retries after HTTP 429, honouring Retry-After. Creating many resources at once can exceed the API's rate
  * limit.
  */
-async function fetchWithRateLimitRetry(request: Request, timeoutMs = TIMEOUT_MS): Promise<Response> {
+async function fetchWithRateLimitRetry(
+  request: Request,
+  timeoutMs: number,
+  caText: string | undefined,
+): Promise<Response> {
   for (;;) {
-    const response = await directFetch(request.clone(), AbortSignal.timeout(timeoutMs));
+    const response = await directFetch(request.clone(), { signal: AbortSignal.timeout(timeoutMs), caText });
     const retryAfterSeconds = Number(response.headers.get('retry-after'));
     if (response.status !== 429 || !(retryAfterSeconds > 0)) return response;
     await response.body?.cancel();

@@ -1,3 +1,4 @@
+import { ALLOW_HTTP_VARIABLE } from '@etcd-kloset/errors';
 import { type EtcdAccess, type RestoreTask, type TicketSource } from '@etcd-kloset/kubernetes';
 import { type ControllerConfig } from '@etcd-kloset/platform';
 import { type TicketRequest } from '../api/kloset-api.ts';
@@ -14,6 +15,8 @@ export const IMAGE_USER = 65532;
 export const RUN_LABEL = `${GROUP}/restore-run`;
 export const VOLUME_MOUNT = '/volume';
 const SECRETS_MOUNT = '/secrets';
+/** The entry of a ticket's Secret with the CA certificates that verify the API. */
+export const API_CA_ENTRY = 'api-ca.crt';
 
 export interface PlanContext {
   readonly config: ControllerConfig;
@@ -56,6 +59,7 @@ export function buildOwnedMetadata(
 export function buildTicketSource({ config }: PlanContext): TicketSource {
   return {
     apiUrl: config.restores.apiUrl ?? config.apiUrl,
+    caFile: config.apiPublicKeyFile === undefined ? undefined : `${SECRETS_MOUNT}/${API_CA_ENTRY}`,
     ticketFile: `${SECRETS_MOUNT}/ticket`,
     scratchFolder: '/tmp',
   };
@@ -74,9 +78,12 @@ export function buildJob(
   const { config, run, plan } = context;
   const { image, imagePullSecrets, jobMemory } = config.restores;
   const name = buildJobName(context, jobNameSuffix);
+  const ticketEntries = config.apiPublicKeyFile === undefined ? ['ticket'] : ['ticket', API_CA_ENTRY];
   const secretProjections = [
     ...listSecretReferences(plan.destination.connection as TargetSpec),
-    ...(downloadTicketRequest === undefined ? [] : [{ secretName: name, key: 'ticket', field: 'ticket' }]),
+    ...(downloadTicketRequest === undefined
+      ? []
+      : ticketEntries.map((key) => ({ secretName: name, key, field: key }))),
   ].map(({ secretName, key, field }) => ({ secret: { name: secretName, items: [{ key, path: field }] } }));
   const volumes = [
     { name: 'scratch', mountPath: '/tmp', source: { emptyDir: {} } },
@@ -100,10 +107,13 @@ export function buildJob(
         ]),
   ];
   const isRoot = plan.pod.securityContext?.runAsUser === 0;
+  const allowedHttpHosts = process.env[ALLOW_HTTP_VARIABLE];
   const container = {
     name: 'restore',
     image,
     command: ['etcd-kloset', 'restore-job', JSON.stringify({ ...task, resultFile: '/dev/termination-log' })],
+    env:
+      allowedHttpHosts === undefined ? undefined : [{ name: ALLOW_HTTP_VARIABLE, value: allowedHttpHosts }],
     // The last lines of the log become the error in the run's status.
     terminationMessagePolicy: 'FallbackToLogsOnError',
     securityContext: {

@@ -7,6 +7,7 @@ export { needsNewerKey } from './needs-newer-key.ts';
 export { decodeText, decodeTextStrictly } from './decode-text.ts';
 export { findPasteMistakes, withoutLineEnding } from './pasted-secrets.ts';
 export { normalizePem } from './normalize-pem.ts';
+export { ALLOW_HTTP_VARIABLE, isLoopbackUrl, requireTls } from './require-tls.ts';
 export { escapeForTerminal } from './escape-control-characters.ts';
 export { suggestClosestName } from './suggest-closest-name.ts';
 export { suggestFieldName } from './suggest-field-name.ts';

@@ -1,6 +1,7 @@
 import { type IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { HttpClient, readBody } from './http-client.ts';
+import { buildTlsContext } from './tls-context.ts';
 
 const MAX_RESPONSE_BYTES = 4 * 1024 * 1024;
 const STATUSES_WITHOUT_BODY = [204, 205, 304];
@@ -13,10 +14,21 @@ export async function outboundFetch(url: string | URL, init: RequestInit = {}): 
   return toResponse(response, await readBody(response, MAX_RESPONSE_BYTES));
 }
 
+interface DirectFetchOptions {
+  /** Default: that of the request. */
+  readonly signal?: AbortSignal;
+  /** Further CA certificates in PEM format. */
+  readonly caText?: string | undefined;
+}
+
 /** A `fetch` for the product's own API. It trusts the CAs of {@link HttpClient}, uses no proxy, and streams the body. */
-export async function directFetch(request: Request, signal: AbortSignal = request.signal): Promise<Response> {
+export async function directFetch(
+  request: Request,
+  { signal = request.signal, caText }: DirectFetchOptions = {},
+): Promise<Response> {
   if (!request.url.startsWith('https:')) return fetch(request, { signal });
-  const client = new HttpClient({ chooseProxy: () => undefined, idleMs: DIRECT_IDLE_MS });
+  const tls = { secureContext: buildTlsContext({}, { caText }) };
+  const client = new HttpClient({ tls, chooseProxy: () => undefined, idleMs: DIRECT_IDLE_MS });
   const response = await send(client, request, signal);
   return toResponse(response, Readable.toWeb(response) as ReadableStream<Uint8Array>);
 }

@@ -7,6 +7,8 @@ interface FurtherCas {
   /** The CA variables. Default: those of this process. */
   readonly environment?: Environment | undefined;
   readonly caFile?: CaFile | undefined;
+  /** Certificates in PEM format. */
+  readonly caText?: string | undefined;
 }
 
 const MAX_SHARED_CONTEXTS = 8;
@@ -24,12 +26,13 @@ const sharedContexts = new Map<string, SecureContext>();
  */
 export function buildTlsContext(
   options: SecureContextOptions,
-  { environment, caFile }: FurtherCas = {},
+  { environment, caFile, caText }: FurtherCas = {},
 ): SecureContext {
   const create = (ca: SecureContextOptions['ca']): SecureContext =>
     createSecureContext({ ...options, ca, allowPartialTrustChain: true });
   if (options.ca !== undefined) return create(options.ca);
   const certificates = readTrustedCertificates(environment, caFile);
+  if (caText !== undefined) certificates.push(caText);
   if (Object.values(options).some((value) => value !== undefined)) return create(certificates);
 
   const cacheKey = certificates.slice(readBuiltInCertificates().size).join('');

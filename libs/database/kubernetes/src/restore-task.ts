@@ -8,6 +8,8 @@ export type RestoreTask = (FillVolumeTask | VerifyClusterTask | ReplacePrefixTas
 /** Where a Job downloads its restore point. */
 export interface TicketSource {
   readonly apiUrl: string;
+  /** CAs that verify the API, in addition to those of the image. */
+  readonly caFile?: string | undefined;
   /** The controller renews the ticket in this file while the Job runs. */
   readonly ticketFile: string;
   /** A folder with space for the snapshot file. */

@@ -1,5 +1,5 @@
 import { ApiProblem, bodyOf, createClient, itemsOf } from './client.ts';
-import { backUp, BackupFailed, waitForBackup } from './index.ts';
+import { backUp, BackupFailed, events, waitForBackup } from './index.ts';
 
 /** Creates a client that gets the given responses in order, and records its requests. */
 function createTestClient(...answers: readonly Response[]) {
@@ -20,6 +20,16 @@ describe('an API call', () => {
     expect(await bodyOf(client.GET('/v1/snapshots', { params: { query } }))).toEqual({ items: [] });
     expect(asked[0]!.url).toBe('https://kloset.example/backups/v1/snapshots?cluster=a%20b%2Fc');
     expect(asked[0]!.headers.get('authorization')).toBe('Bearer ek_x');
+  });
+
+  it('never takes the API key to an http:// address outside loopback', async () => {
+    const options = {
+      url: 'http://kloset.example',
+      key: 'ek_x',
+      fetch: () => Promise.resolve(json({}, { status: 401 })),
+    };
+    expect(() => createClient(options)).toThrow('does not use TLS');
+    await expect(events(options).next()).rejects.toMatchObject({ code: 'http.unencrypted' });
   });
 
   it('throws an ApiProblem with the error code and advice', async () => {

@@ -1,3 +1,4 @@
+import { requireTls } from '@etcd-kloset/errors';
 import createFetchClient, { type Client } from 'openapi-fetch';
 import type { components, paths } from './api-types.ts';
 
@@ -22,11 +23,13 @@ export type KlosetClient = Client<paths>;
 /**
  * Creates a client that sends the key with every request. Its calls also resolve for error responses. Use
  * {@link bodyOf} to throw instead.
+ *
+ * @throws an error with the code `http.unencrypted` if the key would be sent to an `http://` URL outside loopback
  */
 export function createClient({ url, key, fetch }: ClientOptions): KlosetClient {
   const client = createFetchClient<paths>({
     baseUrl: url,
-    headers: buildAuthorizationHeader(key),
+    headers: buildAuthorizationHeader({ url, key }),
     ...(fetch === undefined ? {} : { fetch }),
   });
   client.use({
@@ -39,8 +42,10 @@ export function createClient({ url, key, fetch }: ClientOptions): KlosetClient {
   return client;
 }
 
-export function buildAuthorizationHeader(key: string | undefined): Record<string, string> {
-  return key === undefined ? {} : { authorization: `Bearer ${key}` };
+export function buildAuthorizationHeader({ url, key }: ClientOptions): Record<string, string> {
+  if (key === undefined) return {};
+  requireTls(url);
+  return { authorization: `Bearer ${key}` };
 }
 
 export type Problem = components['schemas']['Problem'];

@@ -37,18 +37,18 @@ describe('the event stream', () => {
     const bytes = `retry: 3000\n\n: still here\n\n${line('1-0')}${line('2-0')}`;
     const { fetch, requests } = fakeApi(bytes.match(/[^]/g)!);
     const stream = events(
-      { url: 'http://api/', key: 'k', fetch },
+      { url: 'https://api/', key: 'k', fetch },
       { types: ['store.reachable'], cluster: 'a b' },
     );
     expect(await take(stream, 2)).toEqual(['1-0', '2-0']);
-    expect(requests[0]!.url).toBe('http://api/v1/events?type=store.reachable&cluster=a+b');
+    expect(requests[0]!.url).toBe('https://api/v1/events?type=store.reachable&cluster=a+b');
     expect(requests[0]!.headers.get('authorization')).toBe('Bearer k');
     expect(requests[0]!.headers.has('last-event-id')).toBe(false);
   });
 
   it('reads a stream whose line endings a proxy has changed', async () => {
     const { fetch } = fakeApi([`${line('1-0')}${line('2-0')}`.replaceAll('\n', '\r\n')]);
-    expect(await take(events({ url: 'http://api', key: 'k', fetch }), 2)).toEqual(['1-0', '2-0']);
+    expect(await take(events({ url: 'https://api', key: 'k', fetch }), 2)).toEqual(['1-0', '2-0']);
   });
 
   it('resumes from the position that the server sent, even if no event has arrived yet', async () => {
@@ -57,7 +57,7 @@ describe('the event stream', () => {
       [': still here\nid: 4-0\n\n'],
       [line('5-0')],
     );
-    expect(await take(events({ url: 'http://api', key: 'k', fetch }), 1)).toEqual(['5-0']);
+    expect(await take(events({ url: 'https://api', key: 'k', fetch }), 1)).toEqual(['5-0']);
     expect(requests.map(({ headers }) => headers.get('last-event-id'))).toEqual([null, '3-0', '4-0']);
   });
 
@@ -71,7 +71,7 @@ describe('the event stream', () => {
       ['event: gap\ndata: {"after":"1-0"}\n\n', line('5-0')],
     );
     const stream = events(
-      { url: 'http://api', key: 'k', fetch },
+      { url: 'https://api', key: 'k', fetch },
       { after: '0-1', onLost: (error) => lost.push(error), onGap: (gap) => gaps.push(gap) },
     );
     expect(await take(stream, 2)).toEqual(['1-0', '5-0']);
@@ -86,7 +86,7 @@ describe('the event stream', () => {
   it('throws on a permanent error', async () => {
     const problem = { code: 'auth.unauthenticated', detail: 'The API key is unknown.' };
     const { fetch } = fakeApi(Response.json(problem, { status: 401 }));
-    const stream = take(events({ url: 'http://api', key: 'k', fetch }), 1);
+    const stream = take(events({ url: 'https://api', key: 'k', fetch }), 1);
     await expect(stream).rejects.toThrow(ApiProblem);
   });
 
@@ -94,6 +94,6 @@ describe('the event stream', () => {
     const controller = new AbortController();
     const { fetch } = fakeApi(new Error('no route'));
     const options = { signal: controller.signal, onLost: () => controller.abort() };
-    expect(await take(events({ url: 'http://api', key: 'k', fetch }, options), 1)).toEqual([]);
+    expect(await take(events({ url: 'https://api', key: 'k', fetch }, options), 1)).toEqual([]);
   });
 });

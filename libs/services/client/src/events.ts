@@ -47,13 +47,14 @@ export async function* events(
   options: EventsOptions = {},
 ): AsyncGenerator<ReceivedEvent, void, undefined> {
   const { signal = new AbortController().signal, onGap, onLost } = options;
+  const authorization = buildAuthorizationHeader(client);
   let { after } = options;
   let failureCount = 0;
   while (!signal.aborted) {
     let retryAfterMs = 0;
     try {
       for await (const { id, type, data } of parseEventStream(
-        await openEventStream(client, options, after, signal),
+        await openEventStream({ ...client, authorization }, options, after, signal),
       )) {
         failureCount = 0;
         if (type === 'gap') onGap?.(data);
@@ -75,7 +76,11 @@ export async function* events(
 }
 
 async function openEventStream(
-  { url, key, fetch: fetchFunction = fetch }: ClientOptions,
+  {
+    url,
+    authorization,
+    fetch: fetchFunction = fetch,
+  }: ClientOptions & { readonly authorization: Record<string, string> },
   { types = [], cluster }: EventsOptions,
   after: string | undefined,
   signal: AbortSignal,
@@ -84,7 +89,7 @@ async function openEventStream(
   if (cluster !== undefined) query.set('cluster', cluster);
   const search = query.size === 0 ? '' : `?${query.toString()}`;
   const headers = {
-    ...buildAuthorizationHeader(key),
+    ...authorization,
     accept: 'text/event-stream',
     ...(after === undefined ? {} : { 'last-event-id': after }),
   };

@@ -24,7 +24,7 @@ function endless(text: string, status = 200): { fetch: () => Promise<Response>; 
 }
 
 const createTestClient = ({ fetch }: { fetch: () => Promise<Response> }): KlosetClient =>
-  createClient({ url: 'http://api', key: 'k', fetch });
+  createClient({ url: 'https://api', key: 'k', fetch });
 
 describe('the response size limit', () => {
   it.each([
@@ -66,7 +66,7 @@ describe('the response size limit', () => {
       [endless('data: x'), 1],
       [endless('x', 403), 1],
     ] as const) {
-      const first = events({ url: 'http://api', key: 'k', fetch: api.fetch }).next();
+      const first = events({ url: 'https://api', key: 'k', fetch: api.fetch }).next();
       await expect(first).rejects.toThrow(ApiProblem);
       expect(api.read()).toBeLessThan((mib + 4) * MIB);
     }

@@ -40,7 +40,7 @@ const RULE = {
 };
 export function buildConfig(rule: Partial<ControllerConfig['rules'][number]> = {}): ControllerConfig {
   return {
-    apiUrl: 'http://api.test',
+    apiUrl: 'https://api.test',
     clusterDomain: 'cluster.local',
     rules: [{ ...RULE, namespaces: ['clusters-*'], stores: ['main'], ...rule }],
     restores: { enabled: true, image: 'etcd-kloset', imagePullSecrets: [], jobMemory: '1Gi' },

@@ -1,7 +1,9 @@
+import { readApiCa } from '../../api/read-api-ca.ts';
 import { type KubeObject } from '../../kube/kube-object.ts';
 import { type Job, buildObjectPath, type Pod } from '../../kube/workloads.ts';
 import { GROUP } from '../../resources/api-group.ts';
 import {
+  API_CA_ENTRY,
   buildJob,
   buildOwnedMetadata,
   type JobDescription,
@@ -62,7 +64,7 @@ export async function createOrCheckJob(
 
 /** The ticket is in a Secret, because more users can read Jobs than may read etcd's data. */
 async function createOrRenewTicketSecret(
-  { kube, api, namespace, run, status }: StepContext,
+  { config, kube, api, namespace, run, status }: StepContext,
   name: string,
   download: JobDescription['download'],
 ): Promise<void> {
@@ -79,7 +81,7 @@ async function createOrRenewTicketSecret(
   });
   const secret = {
     metadata: { ...buildOwnedMetadata(run, name), annotations: { [EXPIRES_AT]: expiresAt } },
-    stringData: { ticket },
+    stringData: { ticket, [API_CA_ENTRY]: await readApiCa(config) },
   };
   await (existingSecret === undefined
     ? kube.create(buildObjectPath('Secret', namespace), secret)

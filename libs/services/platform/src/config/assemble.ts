@@ -59,6 +59,10 @@ export function assembleConfiguration(
     },
     api: {
       ...fileConfig.api,
+      tls: mapIfDefined(fileConfig.api.tls, (tls) => ({
+        ...tls,
+        signingKeyFile: toAbsolutePath(tls.signingKeyFile),
+      })),
       openid: mapIfDefined(fileConfig.api.openid, (openid) => ({
         ...openid,
         clientSecretFile: mapIfDefined(openid.clientSecretFile, toAbsolutePath),
@@ -85,6 +89,7 @@ export function assembleConfiguration(
     controller: {
       ...controller,
       apiKeyFile: mapIfDefined(controller.apiKeyFile, toAbsolutePath),
+      apiPublicKeyFile: mapIfDefined(controller.apiPublicKeyFile, toAbsolutePath),
       kubeconfigFile: mapIfDefined(controller.kubeconfigFile, toAbsolutePath),
       clusters: mapIfDefined(controller.clusters, (clusters) =>
         mapEntries(clusters, (_, { kubeconfigFile }) => ({

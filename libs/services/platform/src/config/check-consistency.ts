@@ -436,6 +436,7 @@ function checkSecretsOutsideSharedFolder(
     [['redis', 'tls', 'keyFile'], redis?.tls?.keyFile],
     [['definitions', 'signingKeyFile'], definitionKeyFiles?.signingKeyFile],
     [['definitions', 'credentialsKeyFile'], definitionKeyFiles?.credentialsKeyFile],
+    [['api', 'tls', 'signingKeyFile'], api?.tls?.signingKeyFile],
     [['api', 'openid', 'clientSecretFile'], api?.openid?.clientSecretFile],
     ...Object.entries(stores).flatMap(([name, store]) =>
       (['writerKeyFile', 'maintenanceKeyFile', 'identityFile', 'passphraseFile'] as const).map(

@@ -39,11 +39,7 @@ export function parseDefinitionKeys(
       isRequired: false,
     };
   }
-  const publicKeys = (
-    normalizePem(publicKeyText).match(/-----BEGIN PUBLIC KEY-----[^]*?-----END PUBLIC KEY-----/g) ?? []
-  ).map((pem) => requireEd25519(() => createPublicKey(pem)));
-  if (publicKeys.length === 0)
-    throw badKeyError('The file of definitions.publicKeyFile holds no public key.');
+  const publicKeys = parsePublicKeys(publicKeyText);
   if (signingKey !== undefined && !publicKeys.some((key) => key.equals(createPublicKey(signingKey)))) {
     throw badKeyError(
       'definitions.publicKeyFile lacks the public key for definitions.signingKeyFile, so workers would ignore the definitions that it signs.',
@@ -55,6 +51,13 @@ export function parseDefinitionKeys(
 /** @throws PlatformError `definitions.bad-key` */
 export function parseSigningKey(pem: string): KeyObject {
   return requireEd25519(() => createPrivateKey(normalizePem(pem)));
+}
+
+/** Parses one or more public keys in PEM form. @throws PlatformError `definitions.bad-key` */
+export function parsePublicKeys(text: string): KeyObject[] {
+  const pemBlocks = normalizePem(text).match(/-----BEGIN PUBLIC KEY-----[^]*?-----END PUBLIC KEY-----/g);
+  if (pemBlocks === null) throw badKeyError("The file of the API's public key holds no public key.");
+  return pemBlocks.map((pem) => requireEd25519(() => createPublicKey(pem)));
 }
 
 /** Generates an Ed25519 key pair for signing cluster definitions, in PEM form. */

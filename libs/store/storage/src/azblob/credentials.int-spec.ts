@@ -13,6 +13,8 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { inspect } from 'node:util';
 import { type Storage } from '../storage.ts';
+import { parseAzblobAddress } from './azblob-address.ts';
+import { resolveCredentials } from './credentials.ts';
 import { openWithEnvironment } from './testing/open-with-environment.ts';
 import { IDENTITY_HEADER, startTokenServer, TENANT, type TokenServer } from './testing/token-server.ts';
 
@@ -119,6 +121,23 @@ await describeWith(requireAzurite(), 'on a server that checks signatures,', (pro
       code: 'storage.bad-url',
       message: expect.stringContaining('it would travel in plain text') as string,
     });
+  });
+
+  it('a SAS token needs TLS outside loopback unless the user allows its host, and an account key does not', async () => {
+    const address = parseAzblobAddress('azblob://container?account=backups&endpoint=http://blob.invalid');
+    const withToken = { AZURE_STORAGE_SAS_TOKEN: sasToken };
+    const withConnectionString = {
+      AZURE_STORAGE_CONNECTION_STRING: `AccountName=backups;BlobEndpoint=http://blob.invalid;SharedAccessSignature=${sasToken}`,
+    };
+    for (const environment of [withToken, withConnectionString])
+      await expect(resolveCredentials(address, environment)).rejects.toMatchObject({
+        code: 'http.unencrypted',
+      });
+    for (const environment of [
+      { ...withToken, ETCD_KLOSET_ALLOW_HTTP: 'blob.invalid' },
+      { AZURE_STORAGE_KEY: server.credentials.AZURE_STORAGE_KEY },
+    ])
+      await expect(resolveCredentials(address, environment)).resolves.toHaveProperty('send');
   });
 
   it('an authentication error contains no secret', async () => {

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { decodeTextStrictly } from '@etcd-kloset/errors';
+import { decodeTextStrictly, requireTls } from '@etcd-kloset/errors';
 import { type AccessToken, type TokenCredential } from '@azure/identity';
 import {
   type HttpOperationResponse,
@@ -44,7 +44,8 @@ const REREAD_FILE_MS = 60_000;
  * Resolves the credentials: first the secret file in the address, then Azure's standard environment
  * variables, then a Microsoft Entra ID identity.
  *
- * @throws StorageError `storage.bad-url` if the account is unknown; `storage.bad-credentials`
+ * @throws StorageError `storage.bad-url` if the account is unknown; `storage.bad-credentials`; KlosetError
+ * `http.unencrypted`
  */
 export async function resolveCredentials(
   address: AzblobAddress,
@@ -64,10 +65,16 @@ export async function resolveCredentials(
   }
   const endpoint = address.endpoint ?? initialSecrets.endpoint ?? `https://${account}.blob.core.windows.net`;
   const hasSecret = (initialSecrets.accountKey ?? initialSecrets.sasToken) !== undefined;
+  // An account key only signs requests, but a SAS token is part of each URL.
+  const requireTlsForToken = (secrets: Secrets): Secrets => {
+    if (secrets.accountKey === undefined) requireTls(endpoint, environment);
+    return secrets;
+  };
+  const rereadSecretFile = secretFile && (async () => requireTlsForToken(await readSecretFile(secretFile)));
   return {
     address: { ...address, account, endpoint },
     send: hasSecret
-      ? createSecretAuthenticator(account, initialSecrets, secretFile && (() => readSecretFile(secretFile)))
+      ? createSecretAuthenticator(account, requireTlsForToken(initialSecrets), rereadSecretFile)
       : createTokenAuthenticator(endpoint, environment),
   };
 }

@@ -1,3 +1,4 @@
+import { isLoopbackUrl } from '@etcd-kloset/errors';
 import * as z from 'zod';
 import { ROLES } from '../principal.ts';
 import { labelsSchema } from '../definition-schema.ts';
@@ -131,9 +132,24 @@ const openid = z
   })
   .meta({ description: 'The OpenID Connect provider for signing in to the console.' });
 
+const tls = z
+  .strictObject({
+    signingKeyFile: filePathSchema().meta({
+      description:
+        'A key from `etcd-kloset services signing-key`. With it, the API issues its own certificate, and also accepts TLS on its port.',
+    }),
+    hostNames: z
+      .array(textSchema({ maxLength: 253, pattern: /^[a-z0-9.-]+$/, patternMessage: 'is not a DNS name' }))
+      .min(1)
+      .max(100)
+      .meta({ description: 'The DNS names in that certificate.' }),
+  })
+  .meta({ description: 'TLS for the controller and its Jobs. The chart sets this.' });
+
 export const apiSchema = z
   .strictObject({
     listen: listenSchema,
+    tls: tls.optional(),
     publicUrl: textSchema({ findProblem: findUrlProblem })
       .optional()
       .meta({
@@ -199,8 +215,8 @@ export function findUrlProblem(url: string): string | undefined {
 function findIssuerProblem(url: string): string | undefined {
   const problem = findUrlProblem(url);
   if (problem !== undefined) return problem;
-  const { protocol, hostname, search, hash } = new URL(url);
+  const parsedUrl = new URL(url);
+  const { protocol, search, hash } = parsedUrl;
   if (search !== '' || hash !== '') return 'has a query or a fragment, which an issuer must not have';
-  const isLoopback = ['localhost', '127.0.0.1', '[::1]'].includes(hostname);
-  return protocol === 'https:' || isLoopback ? undefined : 'does not begin with https://';
+  return protocol === 'https:' || isLoopbackUrl(parsedUrl) ? undefined : 'does not begin with https://';
 }

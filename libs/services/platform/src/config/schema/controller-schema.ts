@@ -125,6 +125,10 @@ export const controllerSchema = z
       .prefault('http://127.0.0.1:8080')
       .meta({ description: 'The URL of the API.' }),
     apiKeyFile: filePathSchema().optional().meta({ description: 'The API key of the controller.' }),
+    apiPublicKeyFile: filePathSchema().optional().meta({
+      description:
+        'The public key of `api.tls.signingKeyFile`. The controller and its Jobs trust it in addition to the system’s CAs.',
+    }),
     kubeconfigFile: kubeconfigFileSchema(
       'A kubeconfig for the cluster that the services run in. Default: the in-cluster configuration.',
     ),
