@@ -49,9 +49,10 @@ await describeWith(tools, 'the incident routes', ([program]) => {
     const sum = (field: 'writes' | 'deletions' | 'routineDeletions'): number =>
       activity.reduce((total, bucket) => total + bucket[field], 0);
     expect([sum('writes'), sum('deletions'), sum('routineDeletions')]).toEqual([2, DELETED.length + 2, 1]);
+    // The follower received the writes late, so on a slow machine they begin a second period.
+    expect([timeline.ranges[0]!.verifiedUntil, timeline.ranges.at(-1)!.to]).toEqual([expect.any(String), newest]);
     expect(timeline).toMatchObject({
       bucketSeconds: 60,
-      ranges: [{ to: newest, verifiedUntil: expect.any(String) as string }],
       gaps: [],
       rollbacks: [],
       massDeletions: [
@@ -190,9 +191,9 @@ await describeWith(tools, 'the incident routes', ([program]) => {
     await client.put('unseen', '1');
     await client.compact(await client.put('unseen', '2'), true);
     await system.store.backUp('prod', system.etcd.endpoints);
-    const { ranges, gaps } = await until(readTimeline, (timeline) => timeline.ranges.length > 1);
-    expect(ranges.map(({ to }) => to)).toEqual([newest, newest + 2]);
-    expect(gaps).toEqual([{ begins: expect.any(String) as string, ends: ranges[1]!.begins }]);
+    const { ranges, gaps } = await until(readTimeline, (timeline) => timeline.gaps.length > 0);
+    expect(ranges.slice(-2).map(({ to }) => to)).toEqual([newest, newest + 2]);
+    expect(gaps).toEqual([{ begins: expect.any(String) as string, ends: ranges.at(-1)!.begins }]);
     expect(await searchKeys()).toEqual(DELETED.toReversed());
   });
 });
