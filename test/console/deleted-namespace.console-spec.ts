@@ -142,6 +142,7 @@ await describeWith(
       await click(page.getByRole('button', { name: /^Restore all/ }));
       const dialog = page.getByRole('dialog', { name: 'Restore objects' });
       await dialog.getByText('13 Secrets left out').waitFor();
+      expect(await dialog.innerText()).not.toMatch(/showSecrets=true|--recreate/);
       await click(dialog.getByRole('switch', { name: 'Include Secrets' }));
       await dialog
         .getByText(/secrets: 13/)

@@ -22,7 +22,8 @@ await describeWith(requirePrograms(), 'the figures of a cluster without continuo
   beforeAll(async () => {
     etcd = await EtcdCluster.start();
     const client = await etcd.createClient();
-    for (const key of ['/a', '/b', '/c']) await client.put(key, randomBytes(1_000_000));
+    for (const key of ['/a', '/b']) await client.put(key, randomBytes(1_000_000));
+    await client.put('/c', 'small');
     const body = {
       store: 'local',
       endpoints: [...etcd.endpoints],
@@ -50,7 +51,7 @@ await describeWith(requirePrograms(), 'the figures of a cluster without continuo
       bytes: { database: number; stream: number };
     }[];
     expect(listed[1]!.bytes.stream).toBeLessThan(100_000);
-    expect(listed[1]!.bytes.database).toBeGreaterThan(3_000_000);
+    expect(listed[1]!.bytes.database).toBeGreaterThan(2_000_000);
 
     const page = await install.open();
     await goTo(page, 'clusters/prod');

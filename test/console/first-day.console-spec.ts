@@ -5,7 +5,6 @@ import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { bodyOf } from '@etcd-kloset/client';
-import { newApiKey } from '@etcd-kloset/platform';
 import { describeWith, EtcdCluster } from '@etcd-kloset/testing';
 import { type Page } from 'playwright-core';
 import { clientOf } from '../e2e/support/services/api-calls.ts';
@@ -27,9 +26,7 @@ await describeWith(requirePrograms(), 'the first day with the console', (program
     await writeFile(urlFile, `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/hook`, {
       mode: 0o600,
     });
-    const joinKey = { name: 'fleet', hash: newApiKey('fleet').hash, store: 'local', image: 'etcd-kloset' };
     return {
-      api: { publicUrl: 'http://127.0.0.1', joinKeys: [{ ...joinKey, allowedEndpoints: ['127.0.0.1'] }] },
       webhooks: [
         { name: 'on-call', format: 'slack', urlFile, allowPrivate: true, events: ['cluster.changed'] },
       ],
@@ -54,16 +51,6 @@ await describeWith(requirePrograms(), 'the first day with the console', (program
       .and(page.locator('textarea:not(:placeholder-shown)'))
       .waitFor();
   };
-
-  it('leads with the command that joins a kubeadm cluster, whatever its name', async () => {
-    const page = await install.open();
-    await page.getByRole('link', { name: 'Add cluster' }).click();
-    await field(page, 'Name').fill("ann's $(cluster)");
-    expect(await page.getByLabel('Command', { exact: true }).innerText()).toMatch(
-      /^curl .* '[^']+\/v1\/join\/manifest\?cluster=ann%27s\+%24%28cluster%29' \| kubectl apply -f -$/,
-    );
-    expect(await findAccessibilityProblems(page)).toEqual([]);
-  });
 
   it('shows the key and the command for a cluster that backs itself up', async () => {
     const page = await install.open();

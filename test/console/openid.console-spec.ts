@@ -19,9 +19,20 @@ await describeWith(requirePrograms(), 'signing in to the console with OpenID Con
     const [config, clientSecretFile] = [path.join(folder, 'etcd-kloset.yaml'), path.join(folder, 'secret')];
     await writeFile(clientSecretFile, CLIENT.secret, { mode: 0o600 });
     const groups = [{ group: 'ops', role: 'viewer' }];
-    const openid = { name: 'Example', issuer: provider.issuer, clientId: CLIENT.id, clientSecretFile, groups };
+    const openid = {
+      name: 'Example',
+      issuer: provider.issuer,
+      clientId: CLIENT.id,
+      clientSecretFile,
+      groups,
+    };
     await writeFile(config, JSON.stringify({ api: { publicUrl: `http://127.0.0.1:${port!}`, openid } }));
-    services = await startServices(await mkdtemp(path.join(folder, 'state-')), programs, ['--config', config], port);
+    services = await startServices(
+      await mkdtemp(path.join(folder, 'state-')),
+      programs,
+      ['--config', config],
+      port,
+    );
     browser = await openBrowser(programs.chromium);
   });
   afterAll(async () => {
@@ -31,7 +42,10 @@ await describeWith(requirePrograms(), 'signing in to the console with OpenID Con
   });
 
   async function signInAs(groups: readonly string[]) {
-    provider.profile = { authentication: 'post', claims: { email: 'ada@example.net', email_verified: true, groups } };
+    provider.profile = {
+      authentication: 'post',
+      claims: { email: 'ada@example.net', email_verified: true, groups },
+    };
     const { page } = await openConsole(browser, services.address);
     await page.goto('./#/stores/local');
     await page.getByRole('link', { name: 'Sign in with Example' }).click();

@@ -60,6 +60,8 @@ await describeWith(requirePrograms(), 'the console of a team after a mass deleti
     await page.getByRole('link', { name: 'Restore deleted objects…' }).click();
     await page.getByRole('button', { name: /^Restore all/ }).click();
     await page.getByRole('button', { name: 'Download 40 objects' }).waitFor();
+    // Their last versions have a deletion timestamp, but the objects are gone.
+    expect(await page.getByText('already being deleted').count()).toBe(0);
     expect(await findAccessibilityProblems(page)).toEqual([]);
     await page.keyboard.press('Escape');
     await visit(page, 'clusters/prod?recovery=latest', `--api ${PUBLIC_URL} --cluster prod`);

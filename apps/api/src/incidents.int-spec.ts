@@ -50,7 +50,10 @@ await describeWith(tools, 'the incident routes', ([program]) => {
       activity.reduce((total, bucket) => total + bucket[field], 0);
     expect([sum('writes'), sum('deletions'), sum('routineDeletions')]).toEqual([2, DELETED.length + 2, 1]);
     // The follower received the writes late, so on a slow machine they begin a second period.
-    expect([timeline.ranges[0]!.verifiedUntil, timeline.ranges.at(-1)!.to]).toEqual([expect.any(String), newest]);
+    expect([timeline.ranges[0]!.verifiedUntil, timeline.ranges.at(-1)!.to]).toEqual([
+      expect.any(String),
+      newest,
+    ]);
     expect(timeline).toMatchObject({
       bucketSeconds: 60,
       gaps: [],

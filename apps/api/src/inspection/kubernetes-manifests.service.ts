@@ -28,7 +28,12 @@ import {
   SnapshotReaderService,
   type ValueQuery,
 } from './snapshot-reader.service.ts';
-import { extractReleaseVolumeCommand, parseObjectKey, type Recreatable } from '@etcd-kloset/kubernetes';
+import {
+  extractReleaseVolumeCommand,
+  parseObjectKey,
+  type Recreatable,
+  TERMINATING_REMARK,
+} from '@etcd-kloset/kubernetes';
 import { type RestoreManifestView } from '../contract/routes/incidents.ts';
 
 interface ManifestsQuery extends ViewQuery {
@@ -164,7 +169,8 @@ export class ManifestsService {
             (file) => {
               const isManifest = file.path.endsWith('.yaml');
               exportOutcomeByEntry.set(file.key, isManifest ? 'included' : 'not-an-object');
-              if (isManifest) manifestFiles.push(file);
+              const remarks = file.remarks.filter((text) => !readsDeletedKeys || text !== TERMINATING_REMARK);
+              if (isManifest) manifestFiles.push({ ...file, remarks });
               return Promise.resolve();
             },
           );

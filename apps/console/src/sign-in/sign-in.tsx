@@ -1,6 +1,7 @@
 import { Button, Card, Center, Code, Divider, TextInput, Stack, Text, Title } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
 import { useState } from 'react';
+import { useLocation, useSearch } from 'wouter';
 import { API_URL } from '../api/client.ts';
 import { signIn, hasSessionEnded } from '../api/session.ts';
 import { ErrorAlert } from '../ui/error-alert.tsx';
@@ -15,6 +16,9 @@ export function SignIn({ openid: openidProvider }: SignInProps) {
   usePageTitle('Sign in');
   const [key, setKey] = useState('');
   const signInMutation = useMutation({ mutationFn: signIn });
+  // The user may paste a link into this tab before signing in.
+  useLocation();
+  useSearch();
   const returnFragment = encodeURIComponent(location.hash);
   return (
     <Center component="main" mih="100dvh" p="md">

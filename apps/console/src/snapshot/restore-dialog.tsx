@@ -3,6 +3,7 @@ import { ActionBar, Button, Stack, Switch, Text, Group } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { api } from '../api/client.ts';
+import { withoutApiAdvice } from '../ui/api-messages.ts';
 import { Command } from '../ui/command.tsx';
 import { CommandNeeds } from '../ui/command-needs.tsx';
 import { Dialog } from '../ui/dialog.tsx';
@@ -78,6 +79,7 @@ export function RestoreDialog({
           body: manifestRequest,
         }),
       ),
+    select: adaptComments,
     // Never refetch automatically, because every request adds an entry to the audit log.
     staleTime: 'static',
   });
@@ -270,6 +272,12 @@ function ManifestContents({
       )}
     </>
   );
+}
+
+/** The comments of the file name parameters and flags, for which the dialog has switches. */
+function adaptComments(manifest: Manifest): Manifest {
+  const yaml = manifest.yaml.replaceAll(/^# .*/gm, (line) => withoutApiAdvice(adaptCliRemarkToDialog(line)));
+  return { ...manifest, yaml };
 }
 
 /** Replaces the options of the command line in a remark with the dialog's switches. */

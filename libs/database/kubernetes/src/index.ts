@@ -23,6 +23,7 @@ export { findRecreatingComponent } from './objects/automatically-recreated-objec
 export {
   buildFieldManagerPatch,
   extractReleaseVolumeCommand,
+  TERMINATING_REMARK,
   formatKindAndGroup,
   LAST_APPLIED,
   listUnknownFieldsMissingFrom,

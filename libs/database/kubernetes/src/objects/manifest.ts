@@ -77,6 +77,10 @@ export function listUnknownFieldsMissingFrom(
 export const TOO_LARGE_REMARK =
   'The object is too large for the annotation that a plain kubectl apply writes. Use kubectl create.';
 
+/** The remark for an object with a deletion timestamp. It does not apply once the object is gone. */
+export const TERMINATING_REMARK =
+  'The object was already being deleted, and no manifest can stop that. `etcd-kloset revert` restores it, and protects the volume of a claim.';
+
 const FREE_VOLUME = 'To free it, run: ';
 
 /** Returns the command in a claim's remark that frees its volume, or undefined for any other remark. */
@@ -166,10 +170,7 @@ const TRANSIENT_FINALIZERS = new Set<Json>([
 function cleanMetadata(mutableManifest: Draft, removedFieldPaths: string[], remarks: string[]): void {
   const metadata = getObjectField(mutableManifest, 'metadata');
   if (metadata === undefined) return;
-  if (metadata['deletionTimestamp'] !== undefined)
-    remarks.push(
-      'The object was already being deleted, and no manifest can stop that. `etcd-kloset revert` restores it, and protects the volume of a claim.',
-    );
+  if (metadata['deletionTimestamp'] !== undefined) remarks.push(TERMINATING_REMARK);
   deleteFields(metadata, SET_BY_SERVER);
   if (metadata['name'] !== undefined) delete metadata['generateName'];
   if (metadata['ownerReferences'] !== undefined) {
