@@ -4,20 +4,27 @@ import { findCommands } from '@etcd-kloset/cli/testing';
 import { type JsonObject } from '@etcd-kloset/kubernetes';
 import { type KubeApi, planRevert, writePlan } from '@etcd-kloset/revert';
 import { connectToCluster } from '@etcd-kloset/revert/connect';
-import { describeWith, EtcdCluster, provideTool, run } from '@etcd-kloset/testing';
+import { describeWith, EtcdCluster, provideTool, requireRedis, run } from '@etcd-kloset/testing';
 import { buildAccidents } from './support/revert-accidents.ts';
 import { buildAftermathRows } from './support/revert-aftermath.ts';
 import { type ClusterState, requireRevertTools, RevertBed } from './support/revert-bed.ts';
+import { expectSameObjects, startApi } from './support/revert-console.ts';
 import { INCIDENTS, type Scene } from './support/revert-incidents.ts';
 import { buildConfigMaps, buildDeployment, buildObject, buildSecret } from './support/revert-objects.ts';
 import { VOLUME_INCIDENTS } from './support/revert-volumes.ts';
 import { WORKLOAD_INCIDENTS } from './support/revert-workloads.ts';
 
 await describeWith(
-  Promise.all([requireRevertTools(), provideTool('dask-operator'), provideTool('cert-manager')]),
+  Promise.all([
+    requireRevertTools(),
+    provideTool('dask-operator'),
+    provideTool('cert-manager'),
+    requireRedis(),
+  ]),
   'revert',
-  ([tools, operator, certManager]) => {
+  ([tools, operator, certManager, redis]) => {
     let bed: RevertBed;
+    let system: Awaited<ReturnType<typeof startApi>>;
     /** When the first backup under the name `early` had ended. */
     let earlyBackupMs: number;
 
@@ -29,8 +36,9 @@ await describeWith(
       )('create', ...buildConfigMaps(1));
       await bed.run('backup', '--cluster', 'early');
       earlyBackupMs = Date.now();
+      system = await startApi(bed, redis);
     });
-    afterAll(() => bed.stop());
+    afterAll(() => system.stop().finally(() => bed.stop()));
 
     const createNamespace = (namespace: string): Promise<RevertBed['kubectl']> =>
       bed.createNamespace(namespace);
@@ -106,6 +114,7 @@ await describeWith(
         command = alerts[0]!.words;
       } else command = await bed.findBurstCommand(found.burst);
 
+      await expectSameObjects(bed, system, command);
       await incident.repair(scene);
       await bed.stopFollower();
       await bed.waitForGarbageCollector();

@@ -72,6 +72,10 @@ await describeWith(
         metadata: { name: 'migrate' },
         spec: { suspend: true, template: { spec: pod } },
       });
+      await kube.client.create(JOBS, {
+        metadata: { name: 'wipe' },
+        spec: { suspend: true, template: { spec: pod } },
+      });
       await kube.client.create(`${SHOP}/configmaps`, {
         metadata: { name: 'large' },
         data: { text: 'x'.repeat(300_000) },
@@ -96,7 +100,8 @@ await describeWith(
       await waitUntil(async () => (await readStatus()).followed !== undefined);
       await backupThroughApi(api, 'prod');
 
-      // Only the change log has these two writes.
+      // Only the change log has these writes. The Job is deleted on purpose.
+      await kube.client.delete(`${JOBS}/wipe?propagationPolicy=Background`);
       await kube.client.mergePatch(`${SHOP}/configmaps/app-0`, { data: { colour: 'blue' } });
       await kube.client.create(`${SHOP}/secrets`, {
         metadata: { name: 'late' },
@@ -134,7 +139,7 @@ await describeWith(
         await target.click();
       };
       await goTo(page, 'clusters/prod');
-      await page.getByText(/objects were deleted .*secrets: 13/).waitFor();
+      await page.getByText(/The namespace shop was deleted after revision/).waitFor();
       expect(await listHighlightedButtons(page)).toEqual(['Restore deleted objects…']);
       await click(page.getByRole('link', { name: 'Restore deleted objects…' }));
       await page.getByRole('row', { name: /late secrets shop \d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC/ }).waitFor();
@@ -156,6 +161,8 @@ await describeWith(
       await click(button);
       const file = path.join(etcd.folder, (await download).suggestedFilename());
       await (await download).saveAs(file);
+      expect(page.url()).toMatch(/deleted\?incident=deletion[^&]*$/);
+      expect(await dialog.getByText('already being deleted').count()).toBe(0);
       expect(clicks).toBeLessThanOrEqual(5);
       expect((await readFile(file, 'utf8')).match(/^kind: /gm)).toHaveLength(promised);
 
@@ -168,6 +175,7 @@ await describeWith(
       await run('sh', ['-ec', commands.join('\n')], { cwd: etcd.folder, env });
       await waitUntil(isClaimBound);
       expect(await kube.client.get(`${JOBS}/migrate`)).toMatchObject({ spec: { suspend: true } });
+      await expect(kube.client.get(`${JOBS}/wipe`)).rejects.toThrow('404');
       expect(await kube.client.get(`${SHOP}/configmaps/large`)).toMatchObject({
         metadata: { name: 'large' },
       });

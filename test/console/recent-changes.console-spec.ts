@@ -29,4 +29,21 @@ await describeConsole('the tab "Recent changes"', (fixture) => {
       expect(await burst.getByLabel('Revert').innerText()).toBe(command);
     }
   });
+
+  it('gives a deleted namespace the same size as the link of its alert, a search and the manifest', async () => {
+    const page = await fixture.open('readerKey');
+    await goTo(page, 'clusters/shop-us/changes?since=24h ago');
+    const summary = await page.getByText(/^namespace checkout deleted, and \d+ more\.$/).innerText();
+    const count = Number(/\d+/.exec(summary)![0]) + 1;
+    const button = page.getByRole('button', { name: /^Restore all/ });
+    await goTo(page, 'clusters/shop-us/deleted?search=checkout');
+    expect(await button.innerText()).toBe(`Restore all ${count}…`);
+    await goTo(page, 'clusters/shop-us');
+    await page.getByText(/The namespace checkout was deleted after revision \d+\.$/).waitFor();
+    await page.getByRole('link', { name: 'Restore deleted objects…' }).click();
+    expect(await button.innerText()).toBe(`Restore all ${count}…`);
+    await button.click();
+    await page.getByRole('switch', { name: 'Include Secrets' }).click();
+    await page.getByRole('button', { name: `Download ${count} objects` }).waitFor();
+  });
 });

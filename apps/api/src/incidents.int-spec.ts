@@ -11,12 +11,12 @@ const POLICY = '/registry/networkpolicies/shop/deny';
 const NODE = '/registry/minions/worker-1';
 const PLAIN = 'Österreich';
 const RECREATED = '/registry/configmaps/shop/recreated';
-const POD = '/registry/pods/shop/web-1';
+const EVENT = '/registry/events/shop/web-1';
 /** The keys that are deleted for good and are not routine, in the order of their deletion. */
 const DELETED = [...SECRETS, PRICES, DEPLOYMENT, POLICY, NODE, PLAIN];
 
-function configMap(colour: string): string {
-  const metadata = { name: 'prices', namespace: 'shop' };
+function configMap(colour: string, uid = 'first'): string {
+  const metadata = { name: 'prices', namespace: 'shop', uid };
   return JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { colour } });
 }
 
@@ -35,11 +35,11 @@ await describeWith(tools, 'the incident routes', ([program]) => {
 
   const system = useBackedUpEtcd(program, async ({ etcd, store }) => {
     const client = await etcd.createClient();
-    for (const key of [...DELETED, RECREATED, POD]) base = Number(await client.put(key, configMap('red')));
+    for (const key of [...DELETED, RECREATED, EVENT]) base = Number(await client.put(key, configMap('red')));
     snapshot = await store.backUp('prod', etcd.endpoints);
     beforeDeletion = Number(await client.put(PRICES, configMap('blue')));
-    for (const key of [...DELETED, RECREATED, POD]) await client.delete(key);
-    newest = Number(await client.put(RECREATED, configMap('green')));
+    for (const key of [...DELETED, RECREATED, EVENT]) await client.delete(key);
+    newest = Number(await client.put(RECREATED, configMap('green', 'second')));
     await store.follow('prod', etcd.endpoints);
     return { clusters: { prod: { store: 'main', endpoints: [...etcd.endpoints] } } };
   });
@@ -118,7 +118,7 @@ await describeWith(tools, 'the incident routes', ([program]) => {
       snapshot,
       deletedRevision: beforeDeletion + 1 + DELETED.indexOf(DEPLOYMENT),
     });
-    expect(await searchKeys({ routine: 'true' })).toEqual([POD, ...DELETED.toReversed()]);
+    expect(await searchKeys({ routine: 'true' })).toEqual([EVENT, ...DELETED.toReversed()]);
     expect(await searchKeys({ until: '1h ago' })).toEqual([]);
   });
 
@@ -198,32 +198,6 @@ await describeWith(tools, 'the incident routes', ([program]) => {
     expect(ranges.slice(-2).map(({ to }) => to)).toEqual([newest, newest + 2]);
     expect(gaps).toEqual([{ begins: expect.any(String) as string, ends: ranges.at(-1)!.begins }]);
     expect(await searchKeys()).toEqual(DELETED.toReversed());
-  });
-});
-
-await describeWith(tools, 'the search for deleted objects', ([program]) => {
-  const system = useBackedUpEtcd(program, async ({ etcd, store }) => {
-    const client = await etcd.createClient();
-    for (const key of ['jobs/kept/done', 'jobs/shop/migrate', 'namespaces/shop', 'pods/shop/debug'])
-      await client.put(`/registry/${key}`, configMap('red'));
-    await store.backUp('prod', etcd.endpoints);
-    await etcd.etcdctl(['del', '/registry/jobs/', '/registry/pods/']);
-    await store.follow('prod', etcd.endpoints);
-    await client.delete('/registry/pods/shop/debug');
-    await store.follow('prod', etcd.endpoints);
-    return { clusters: { prod: { store: 'main', endpoints: [...etcd.endpoints] } } };
-  });
-
-  it('lists the workloads that were deleted together with their namespace, or after it', async () => {
-    const { body } = await call(system.api, 'searchDeleted', 200, {
-      key: 'reader',
-      params: { cluster: 'prod' },
-    });
-    expect(body.items.map(({ key }) => key).sort()).toEqual([
-      '/registry/jobs/shop/migrate',
-      '/registry/namespaces/shop',
-      '/registry/pods/shop/debug',
-    ]);
   });
 });
 

@@ -162,10 +162,14 @@ export class RevertBed {
     return eventually(what, WAIT_MS, () => check().then(() => undefined, String));
   }
 
+  get clusterName(): string {
+    return `prod-${this.#clusterCount}`;
+  }
+
   get #environment(): NodeJS.ProcessEnv {
     return {
       ETCD_KLOSET_STORE: path.join(this.folder, 'store'),
-      ETCD_KLOSET_CLUSTER: `prod-${this.#clusterCount}`,
+      ETCD_KLOSET_CLUSTER: this.clusterName,
       ETCD_KLOSET_KEY_FILE: path.join(this.folder, 'owner.key'),
       ETCD_KLOSET_ENDPOINTS: this.etcd.endpoints.join(','),
       KUBECONFIG: path.join(this.folder, 'kubeconfig'),

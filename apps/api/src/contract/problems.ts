@@ -3,11 +3,17 @@ import { type StoreErrorCode } from '@etcd-kloset/kloset';
 import { type JobsErrorCode } from '@etcd-kloset/jobs/internal';
 import { type SnapshotOperationErrorCode } from '@etcd-kloset/snapshot-io';
 import { type PlatformErrorCode, type StoreOutageCode } from '@etcd-kloset/platform';
+import { type RevertError } from '@etcd-kloset/revert';
 import { type StorageErrorCode } from '@etcd-kloset/storage';
 import { type ApiErrorCode } from '../api-error.ts';
 
 type LibraryErrorCode =
-  StoreErrorCode | SnapshotOperationErrorCode | JobsErrorCode | PlatformErrorCode | StorageErrorCode;
+  | StoreErrorCode
+  | SnapshotOperationErrorCode
+  | JobsErrorCode
+  | PlatformErrorCode
+  | StorageErrorCode
+  | RevertError['code'];
 
 /** The HTTP status of each of the API's own errors. */
 const API_STATUSES = {
@@ -100,6 +106,7 @@ const LIBRARY_STATUSES = {
   'moment.ahead': 409,
   'moment.no-times': 409,
   'moment.none': 409,
+  'revert.not-stored': 404,
   'moment.ambiguous': 409,
   'moment.doubtful': 409,
   'restore.opaque': 409,

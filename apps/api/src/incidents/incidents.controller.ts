@@ -5,11 +5,13 @@ import { type InputOf } from '../contract/route.ts';
 import * as routes from '../contract/routes/incidents.ts';
 import { type Answer, Caller, Input, okResponse, Operation } from '../http/operation.ts';
 import { createCloseSignal, sendBodyAndEnd } from '../http/stream-response.ts';
+import { DeletedObjectsService } from './deleted-objects.service.ts';
 import { IncidentsService } from './incidents.service.ts';
 
 @Controller()
 export class IncidentsController {
   @Inject(IncidentsService) private readonly incidents!: IncidentsService;
+  @Inject(DeletedObjectsService) private readonly deletedObjects!: DeletedObjectsService;
 
   @Operation(routes.readTimeline)
   async readTimeline(
@@ -38,7 +40,7 @@ export class IncidentsController {
     @Res() response: Response,
   ): Promise<void> {
     const signal = createCloseSignal(response);
-    const result = await this.incidents.searchDeletedKeys(caller, params.cluster, query, signal);
+    const result = await this.deletedObjects.search(caller, params.cluster, query, signal);
     await sendBodyAndEnd(response, 'application/json', JSON.stringify(result));
   }
 

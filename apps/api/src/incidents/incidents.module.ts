@@ -2,6 +2,7 @@ import { Module } from '@nestjs/common';
 import { ClusterAccessModule } from '../cluster-access/cluster-access.module.ts';
 import { InspectionModule } from '../inspection/inspection.module.ts';
 import { SnapshotsModule } from '../snapshots/snapshots.module.ts';
+import { DeletedObjectsService } from './deleted-objects.service.ts';
 import { IncidentsController } from './incidents.controller.ts';
 import { IncidentsService } from './incidents.service.ts';
 
@@ -9,6 +10,6 @@ import { IncidentsService } from './incidents.service.ts';
 @Module({
   imports: [ClusterAccessModule, SnapshotsModule, InspectionModule],
   controllers: [IncidentsController],
-  providers: [IncidentsService],
+  providers: [IncidentsService, DeletedObjectsService],
 })
 export class IncidentsModule {}

@@ -1,12 +1,5 @@
-import {
-  toMassDeletionReport,
-  listDeletedKeys,
-  summarizeTimeline,
-  type TargetTime,
-} from '@etcd-kloset/catalog';
+import { toMassDeletionReport, summarizeTimeline, type TargetTime } from '@etcd-kloset/catalog';
 import { buildAccessOptions, type CommandAccess, formatRollbackCommand } from '@etcd-kloset/health';
-import { toTextOrBase64Field } from '@etcd-kloset/inspect';
-import { parseObjectKey } from '@etcd-kloset/kubernetes';
 import { BOOT, type Boot, type Principal } from '@etcd-kloset/platform';
 import { previewRestorePoint, toUncertaintyFields } from '@etcd-kloset/restore-plan';
 import { listBursts, resolvePeriod, withHistory } from '@etcd-kloset/revert';
@@ -22,11 +15,8 @@ import { prepareCommandAccess } from '../notifier/command-access.ts';
 import { ReadLimitsService } from '../snapshots/read-limits.service.ts';
 import { RestorePointsService } from '../snapshots/restore-points.service.ts';
 import { SnapshotFinderService } from '../snapshots/snapshot-finder.service.ts';
-import { createKeyMatcher } from './key-search.ts';
 
-const MAX_DELETED = 10_000;
-
-/** Answers the questions of an incident: what happened when, what was deleted, and which state a restore would produce. */
+/** Answers the questions of an incident: what happened when, and which state a restore would produce. */
 @Injectable()
 export class IncidentsService {
   @Inject(BOOT) private readonly boot!: Boot;
@@ -129,68 +119,8 @@ export class IncidentsService {
     const place = { store, clusters: [cluster] };
     return (await prepareCommandAccess(this.boot, [place], this.clusterAccess.findOwnStore, caller))(place);
   }
-
-  async searchDeletedKeys(
-    caller: Principal,
-    name: string,
-    query: InputOf<typeof routes.searchDeleted>['query'],
-    signal: AbortSignal,
-  ): Promise<routes.DeletedView> {
-    const { cluster, store } = await this.finder.find(caller, LATEST, { cluster: name, store: query.store });
-    const {
-      items: deletedKeys,
-      truncated,
-      recreatedCount,
-      newestWriteAt,
-    } = await listDeletedKeys(
-      await this.restorePoints.readCatalog({ cluster, store }),
-      {
-        since: resolveNowKeyword(query.since) ?? new Date(Date.now() - DAY_MS),
-        until: resolveNowKeyword(query.until),
-        routine: query.routine,
-        recreated: query.recreated,
-        limit: MAX_DELETED,
-        matches: createKeyMatcher(query.search ?? ''),
-      },
-      (snapshot, revision, work) => {
-        signal.throwIfAborted();
-        return this.reader.withSnapshot(caller, { snapshot, revision, cluster, store }, ({ view }) =>
-          work(view),
-        );
-      },
-    );
-    return {
-      cluster,
-      store,
-      truncated,
-      recreatedCount,
-      newestWriteAt: newestWriteAt?.toISOString(),
-      items: deletedKeys.map(
-        ({ entry, snapshot, deletedRevision, deletedAt, isRecreated, prefixes: kubernetesPrefixes }) => {
-          const {
-            group,
-            resource,
-            namespace,
-            name: objectName,
-          } = parseObjectKey(entry.latin1Key, kubernetesPrefixes) ?? {};
-          return {
-            ...toTextOrBase64Field('key', entry.latin1Key),
-            group,
-            resource,
-            namespace,
-            name: objectName,
-            snapshot,
-            recreated: isRecreated,
-            deletedRevision,
-            deletedAt: deletedAt.time.toISOString(),
-            timeIsExact: deletedAt.isExact,
-          };
-        },
-      ),
-    };
-  }
 }
 
-function resolveNowKeyword(time: TargetTime | undefined): Date | undefined {
+export function resolveNowKeyword(time: TargetTime | undefined): Date | undefined {
   return time === 'now' ? new Date() : time;
 }

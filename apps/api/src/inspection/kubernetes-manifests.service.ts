@@ -47,6 +47,8 @@ interface ManifestSource extends ViewQuery {
   readonly keys: readonly string[];
   /** Whether to read the keys as they were before their last deletion up to that revision. */
   readonly deleted?: boolean;
+  /** The keys are the lost objects of an incident, so none of them is left to a controller. */
+  readonly lost?: boolean;
 }
 
 interface ManifestOptions extends Pick<ManifestsQuery, 'all' | 'showSecrets'> {
@@ -105,7 +107,7 @@ export class ManifestsService {
   /** A snapshot keeps the version of a key that was current at its compaction, however old that version is. */
   async #withSource(
     caller: Principal,
-    { keys, deleted, ...viewQuery }: ManifestSource,
+    { keys, deleted, ...viewQuery }: Omit<ManifestSource, 'lost'>,
     work: (openedView: OpenedView) => Promise<void>,
   ): Promise<void> {
     try {
@@ -143,7 +145,7 @@ export class ManifestsService {
     const writeBackCommands: string[] = [];
     let highestRevision = 0;
     let cluster = '';
-    for (const source of sources) {
+    for (const { lost: areLost = false, ...source } of sources) {
       const { keys, deleted: readsDeletedKeys = false } = source;
       await this.#withSource(caller, source, async ({ view, cachedView, foundSnapshot }) => {
         const exportSlot = await this.readLimits.exports.take(tooManyReadsError, signal);
@@ -157,7 +159,7 @@ export class ManifestsService {
             : withoutSecrets(view, decryptor, (entry) => exportOutcomeByEntry.set(entry, 'secret'));
           const options = {
             opener: decryptor,
-            all: includesOwnedObjects,
+            all: includesOwnedObjects || areLost,
             recreate: resourcesToReallocate,
             types: await readApiServicesAndCrds(cachedView.view, entries),
             signal,
@@ -169,7 +171,9 @@ export class ManifestsService {
             (file) => {
               const isManifest = file.path.endsWith('.yaml');
               exportOutcomeByEntry.set(file.key, isManifest ? 'included' : 'not-an-object');
-              const remarks = file.remarks.filter((text) => !readsDeletedKeys || text !== TERMINATING_REMARK);
+              const remarks = file.remarks.filter(
+                (text) => !(readsDeletedKeys || areLost) || text !== TERMINATING_REMARK,
+              );
               if (isManifest) manifestFiles.push({ ...file, remarks });
               return Promise.resolve();
             },

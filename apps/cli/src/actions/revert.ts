@@ -23,6 +23,7 @@ import {
   mayOutlastBackup,
   type Period,
   planRevert,
+  readAlertChanges,
   readLiveRevision,
   readObjectChanges,
   resolveDeletionIncident,
@@ -120,19 +121,7 @@ export const revert: Action<typeof revertOptions> = async (invocation) => {
         );
       const findAlerts: AlertFinder = (changes, prefixes) =>
         findRevertedAlerts(cluster, latest.cluster, period, changes, async (id) =>
-          withHistory(await resolveAlert(id), withSource, async (history) => {
-            const { keys, startsByKey } = await selectAlertEntries(history, {});
-            return readObjectChanges(history, {
-              prefixes,
-              namespaces: [],
-              kinds: [],
-              names: [],
-              labels: [],
-              authors: [],
-              keysInScope: keys,
-              startsByKey,
-            });
-          }),
+          withHistory(await resolveAlert(id), withSource, (history) => readAlertChanges(history, prefixes)),
         );
       const access = { action: 'read', detail: 'revert', revision: period.to } as const;
       return withAccessRecord(cluster, access, report, () =>

@@ -12,14 +12,12 @@ export function formatDeletedKinds(deletedCountByKind: MassDeletion['kinds']): s
     .join(', ');
 }
 
-/** The route of the recycle bin, filtered to the period of a mass deletion. */
+/** The route of the objects that a mass deletion has removed. It names the incident, which may still be growing. */
 export function buildMassDeletionPath(
   cluster: string,
-  { since, until }: Pick<MassDeletion, 'since' | 'until'>,
+  { since, revisionBefore }: Pick<MassDeletion, 'since' | 'revisionBefore'>,
 ): string {
-  // An event is emitted while the deletion may still be going on, so the period extends beyond its known end.
   return buildClusterPath(cluster, 'deleted', {
-    since,
-    until: new Date(Math.min(Date.now(), Date.parse(until) + 600_000)).toISOString(),
+    incident: `deletion/${since.slice(0, 16)}/${revisionBefore}`,
   });
 }

@@ -92,14 +92,9 @@ function listProblemLinks(
     );
     if (code !== 'etcd.mass-deletion') return [['Restore cluster…', restoreHref]];
     if (!canBrowse) return [['Roll back…', restoreHref]];
-    const lastMassDeletion = cluster?.status.massDeletion;
-    const deletionEndTime =
-      lastMassDeletion !== undefined && lastMassDeletion.revisionBefore === revision
-        ? lastMassDeletion.until
-        : since;
     const noun = listUndoCommands(problem)[0]?.includes(' write-back ') === true ? 'keys' : 'objects';
     return [
-      [`Restore deleted ${noun}…`, buildMassDeletionPath(name, { since, until: deletionEndTime })],
+      [`Restore deleted ${noun}…`, buildMassDeletionPath(name, { since, revisionBefore: revision! })],
       ['Roll back…', restoreHref],
     ];
   }

@@ -27,6 +27,8 @@ export interface RestoreSource {
   readonly keys: readonly string[];
   /** Whether to read the keys as they were before their deletion. */
   readonly deleted?: boolean;
+  /** The keys are those that `revert` restores, so the manifest omits none of them for having an owner. */
+  readonly isOfIncident?: boolean;
 }
 
 interface RestoreDialogProps {
@@ -58,16 +60,18 @@ export function RestoreDialog({
   const [showSecrets, setShowSecrets] = useState(withSecrets);
   const [includesOwnedObjects, setIncludesOwnedObjects] = useState(false);
   const [resourcesToRecreate, setResourcesToRecreate] = useState<readonly Recreatable[]>([]);
+  const hasIncident = sources.every(({ isOfIncident }) => isOfIncident === true);
   const manifestRequest = {
     store,
     all: includesOwnedObjects,
     showSecrets,
     recreate: [...resourcesToRecreate],
-    sources: sources.map(({ point, keys, deleted: readsStateBeforeDeletion = false }) => ({
+    sources: sources.map(({ point, keys, deleted: readsStateBeforeDeletion = false, isOfIncident }) => ({
       snapshot: point.id,
       revision: point.atRevision,
       keys: [...keys],
       deleted: readsStateBeforeDeletion,
+      lost: isOfIncident,
     })),
   };
   const manifestQuery = useQuery({
@@ -115,6 +119,7 @@ export function RestoreDialog({
             onChange={(event) => setShowSecrets(event.currentTarget.checked)}
           />
           <Switch
+            display={hasIncident ? 'none' : undefined}
             label="Include owned objects"
             description="For example, the Pods of a Deployment."
             checked={includesOwnedObjects}

@@ -4,6 +4,7 @@ interface Metadata {
   readonly name: string;
   readonly namespace?: string;
   readonly labels?: Readonly<Record<string, string>>;
+  readonly ownerReferences?: readonly object[];
 }
 
 /** An etcd key and its new value. An undefined value deletes the key. */
@@ -161,6 +162,7 @@ export class SimulatedKubernetes {
     const podKeyPrefix = `/registry/pods/${namespace}/${name}-`;
     for (const key of [...this.#creationTimeByKey.keys()].filter((each) => each.startsWith(podKeyPrefix)))
       this.#delete(key);
+    const owner = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: `${name}-${release}`, controller: true };
     for (let replica = 0; replica < REPLICAS; replica++) {
       const podName = `${name}-${this.#generateRandomHex(10)}`;
       const nodeName = NODES[Math.floor(this.#random() * NODES.length)]!;
@@ -168,7 +170,7 @@ export class SimulatedKubernetes {
         `pods/${namespace}/${podName}`,
         'v1',
         'Pod',
-        { name: podName, namespace, labels },
+        { name: podName, namespace, labels, ownerReferences: [owner] },
         {
           spec: { nodeName, containers },
           status: { phase: 'Running', startTime: this.#now.toISOString() },

@@ -24,7 +24,7 @@ async function list(
   const views: string[] = [];
   const result = await listDeletedKeys(
     catalogOf([timeline([snapshot(99, -900)]), stored]),
-    { since: at(0), until: undefined, routine: false, matches: () => true, limit: 100, ...query },
+    { since: at(0), until: undefined, includesObjects: true, matches: () => true, limit: 100, ...query },
     (id, revision, work) => {
       views.push(`${id} ${revision ?? 'itself'}`);
       const base = stored.snapshots.find((each) => each.id === id)!;
@@ -87,7 +87,7 @@ describe('the deleted keys', () => {
   });
 
   it('are none without a snapshot', async () => {
-    const query = { since: at(0), until: undefined, routine: true, matches: () => true, limit: 1 };
+    const query = { since: at(0), until: undefined, includesObjects: true, matches: () => true, limit: 1 };
     expect(await listDeletedKeys(catalogOf([]), query, () => Promise.reject(new Error('no view')))).toEqual({
       items: [],
       truncated: false,
@@ -113,46 +113,10 @@ describe('the deleted keys', () => {
     }
   });
 
-  it('have routine kinds on request, and workloads if their namespace was deleted in the period', async () => {
-    const workloads: Deletions = ['pods', 'jobs', 'replicasets'].map((kind) => [13, `${kind}/gone/x`]);
-    const deletions: Deletions = [
-      [11, 'namespaces/earlier'],
-      [11, 'pods/gone/x'],
-      [12, 'namespaces/gone'],
-      [12, 'pods/gone/x'],
-      ...workloads,
-      [13, 'events/gone/x'],
-      [13, 'pods/earlier/x'],
-      [13, 'secrets/a/kept'],
-      [13, 'pods/kept/x'],
-    ];
-    for (const stored of [ONE_VIEW, THREE_VIEWS]) {
-      const { keys } = await list(stored, deletions, {
-        since: at(2),
-        matches: (key) => !/namespaces|secrets/.test(key),
-      });
-      expect(keys).toEqual(workloads.map((each) => each.join(' ')));
-      expect((await list(stored, deletions, { routine: true })).keys).toHaveLength(9);
-    }
-  });
-
-  it('omit the records that Helm has expired, but not those of a lost release or a lost newest one', async () => {
-    const record = (name: string, kind = 'secrets'): string => `${kind}/shop/sh.helm.release.v1.${name}`;
-    const expired = [record('web.v9'), record('db.v1', 'configmaps')];
-    const lost = [record('web.v11'), record('lost.v1'), record('web.v1-copy'), record('web.v1', 'roles')];
-    const deletions = [...expired, ...lost, record('web.v2')].map((key) => [11, key] as const);
-    const live = [
-      record('web.v10'),
-      record('web.v2'),
-      record('db.v2', 'configmaps'),
-      record('web.v2', 'roles'),
-      'secrets/a/other',
-    ];
-    expect(await list(ONE_VIEW, deletions, {}, live)).toMatchObject({
-      keys: lost.map((key) => `11 ${key}`),
-      recreatedCount: 1,
-    });
-    expect((await list(ONE_VIEW, deletions, { routine: true }, live)).keys).toHaveLength(6);
+  it('have Kubernetes objects only on request, and can begin after a revision', async () => {
+    const deletions: Deletions = [...secrets(11, 13), [12, 'health']];
+    expect((await list(ONE_VIEW, deletions, { includesObjects: false })).keys).toEqual(['12 health']);
+    expect((await list(ONE_VIEW, deletions, { afterRevision: 12 })).keys).toEqual(['13 secrets/a/s13']);
   });
 });
 
@@ -169,20 +133,6 @@ describe('the search for deleted keys', () => {
       viewCount,
       truncated,
     ]);
-  });
-
-  it("is not ended by Helm's records, unless they are listed", async () => {
-    const deletions: Deletions = [
-      ...secrets(11),
-      [13, 'secrets/a/sh.helm.release.v1.web.v1'],
-      [13, 'secrets/a/sh.helm.release.v1.web.v2'],
-    ];
-    const live = ['secrets/a/sh.helm.release.v1.web.v3'];
-    expect(await list(THREE_VIEWS, deletions, { limit: 1 }, live)).toMatchObject({
-      keys: ['11 secrets/a/s11'],
-      truncated: false,
-    });
-    expect((await list(THREE_VIEWS, deletions, { limit: 1, routine: true }, live)).views).toHaveLength(2);
   });
 
   it('opens at most 48 views, and then says that it is incomplete', async () => {
@@ -225,22 +175,16 @@ describe('the search for deleted keys', () => {
   it.each<[string, ReturnType<typeof counts>[], Partial<DeletedKeyQuery>, boolean]>([
     ['a deletion', [counts(0, 'pods'), counts(0, 'secrets')], {}, true],
     ['only writes', [counts(0, 'secrets', 0)], {}, false],
-    ['routine deletions', [counts(0, 'pods')], {}, false],
-    ['routine deletions that are wanted', [counts(0, 'pods')], { routine: true }, true],
+    ['objects that are not wanted', [counts(0, 'secrets')], { includesObjects: false }, false],
+    ['other keys', [counts(0, '')], { includesObjects: false }, true],
     ['a deletion in the last minute', [counts(1, 'secrets')], { until: at(60) }, true],
     ['a deletion after the period', [counts(1, 'secrets')], { until: at(59) }, false],
     ['a deletion that arrived at the start', [counts(1, 'secrets')], { since: at(7200) }, true],
     ['a deletion that arrived before the start', [counts(1, 'secrets')], { since: at(7201) }, false],
-    ['pods an hour after a namespace', [counts(61, 'pods')], {}, true],
-    ['pods later after a namespace', [counts(62, 'pods'), counts(1, 'events')], {}, false],
-    ['pods after a namespace from before the period', [counts(61, 'pods')], { since: at(61) }, false],
-  ])('replays a segment with %s only if needed', async (name, activity, query, isReplayed) => {
-    const earlier = name.includes('namespace')
-      ? [counts(1, 'namespaces'), counts(-900, 'namespaces'), counts(30, 'secrets')]
-      : [counts(0, 'namespaces', 0)];
+  ])('replays a segment with %s only if needed', async (_, activity, query, isReplayed) => {
     const stored = timeline(
       [snapshot(10, -1)],
-      [segment(10, [60], { activity: earlier }), segment(11, [7200], { activity })],
+      [segment(10, [60], { activity: [] }), segment(11, [7200], { activity })],
     );
     expect((await list(stored, [], query)).views.includes('s10 12')).toBe(isReplayed);
   });

@@ -1,22 +1,24 @@
 /*
- * Lists the keys that were deleted in a period, from the current timeline.
+ * Lists the keys that were deleted in a period. It reads no values, so it cannot tell which Kubernetes objects an incident
+ * has lost. The library `revert` decides that.
  *
  * A view of a base snapshot with its change log knows the keys that were deleted up to its revision. Opening a view is expensive,
  * so the activity counts in the segment headers select the base snapshots that are worth opening.
  */
 import { getResourceKind } from '@etcd-kloset/change-log';
 import { type KeyEntry, type KeyView } from '@etcd-kloset/inspect';
-import { isRoutinelyDeletedKind, planReplay, type SegmentOutline, type Timeline } from '@etcd-kloset/kloset';
-import { parseObjectKey } from '@etcd-kloset/kubernetes';
-import { isHelmRecord, LiveHelmReleases } from './helm-release-records.ts';
+import { planReplay, type SegmentOutline, type Timeline } from '@etcd-kloset/kloset';
 import { type RestorePointCatalog } from './restore-point-catalog.ts';
 import { createWriteTimeLookup, type WriteTimeBound } from './write-time.ts';
 
 export interface DeletedKeyQuery {
   readonly since: Date;
   readonly until: Date | undefined;
-  /** Whether to include the kinds that Kubernetes deletes all the time, and the release records that Helm has expired. */
-  readonly routine: boolean;
+  readonly afterRevision?: number | undefined;
+  /** Default: the current timeline. */
+  readonly timeline?: Timeline | undefined;
+  /** Whether to include the keys of Kubernetes objects. */
+  readonly includesObjects: boolean;
   /** Whether to include deleted keys that have since been recreated. Default: false. */
   readonly recreated?: boolean;
   /** Selects the keys to list. It receives each key as Latin-1, with the key prefixes of the cluster's API servers. */
@@ -63,62 +65,48 @@ export async function listDeletedKeys(
   const {
     since,
     until,
-    routine: includesRoutineDeletions,
+    afterRevision = 0,
+    timeline = currentRange.timeline,
+    includesObjects,
     recreated: includesRecreatedKeys = false,
     matches: matchesKey,
     limit,
   } = query;
-  const findWriteTime = createWriteTimeLookup(currentRange.timeline);
+  const findWriteTime = createWriteTimeLookup(timeline);
   const latestSnapshot = currentRange.snapshots.at(-1)!;
-  const candidateViews = chooseViewsWithDeletions(currentRange.timeline, query).reverse();
+  const candidateViews = chooseViewsWithDeletions(timeline, query).reverse();
   const deletedObjectsByKey = new Map<string, DeletedObject>();
-  const deletedNamespaces = new Set<string | undefined>();
-  // A workload is listed only if its namespace was deleted too. `etcdctl del` can delete the two in any order.
-  const workloadsByKey = new Map<string, { namespace: string | undefined; deletedObject: DeletedObject }>();
   let searchedViewCount = 0;
   for (const { snapshot, revision } of candidateViews.slice(0, MAX_VIEWS)) {
-    // Most of Helm's records are left out below, so they must not end the search.
-    const isCounted = (key: string): boolean => includesRoutineDeletions || !isHelmRecord(key);
-    if ([...deletedObjectsByKey.keys()].filter(isCounted).length > limit) break;
+    if (deletedObjectsByKey.size > limit) break;
     searchedViewCount++;
     await withView(snapshot, revision, async (view) => {
-      const classifyViewKey = (key: string) => classifyKey(key, view.kubernetesPrefixes);
+      const prefixes = view.kubernetesPrefixes;
       const isNewMatchingKey = (key: string): boolean =>
         !deletedObjectsByKey.has(key) &&
-        (includesRoutineDeletions || classifyViewKey(key) !== 'routine') &&
-        matchesKey(key, view.kubernetesPrefixes);
-      const deletedKeys =
-        (await view.listDeletedKeys?.(
-          (key) => isNewMatchingKey(key) || classifyViewKey(key) === 'namespace',
-          true,
-        )) ?? [];
+        (includesObjects || getResourceKind(Buffer.from(key, 'latin1'), prefixes) === '') &&
+        matchesKey(key, prefixes);
+      const deletedKeys = (await view.listDeletedKeys?.(isNewMatchingKey, true)) ?? [];
       for (const { entry, deletionRevision } of deletedKeys.toSorted(
         (a, b) => b.deletionRevision - a.deletionRevision,
       )) {
-        const { name, namespace } = parseObjectKey(entry.latin1Key, view.kubernetesPrefixes) ?? {};
-        const category = classifyViewKey(entry.latin1Key);
         const deletedAt = findWriteTime(deletionRevision)!;
-        if (category === 'namespace' && deletedAt.time >= since) deletedNamespaces.add(name);
-        if (!isNewMatchingKey(entry.latin1Key)) continue;
-        if (deletedAt.time < since || (until !== undefined && deletedAt.time > until)) continue;
-        const deletedObject = {
+        const isInPeriod =
+          deletionRevision > afterRevision &&
+          deletedAt.time >= since &&
+          (until === undefined || deletedAt.time <= until);
+        if (!isInPeriod || deletedObjectsByKey.has(entry.latin1Key)) continue;
+        deletedObjectsByKey.set(entry.latin1Key, {
           entry,
           snapshot,
           deletedRevision: deletionRevision,
           deletedAt,
           isRecreated: false,
-          prefixes: view.kubernetesPrefixes,
-        };
-        if (includesRoutineDeletions || category !== 'workload')
-          deletedObjectsByKey.set(entry.latin1Key, deletedObject);
-        else if (!workloadsByKey.has(entry.latin1Key))
-          workloadsByKey.set(entry.latin1Key, { namespace, deletedObject });
+          prefixes,
+        });
       }
     });
-    for (const [key, { namespace, deletedObject }] of workloadsByKey)
-      if (deletedNamespaces.has(namespace)) deletedObjectsByKey.set(key, deletedObject);
   }
-  const helmReleases = new LiveHelmReleases();
   if (deletedObjectsByKey.size > 0) {
     await withView(
       latestSnapshot.id,
@@ -126,7 +114,6 @@ export async function listDeletedKeys(
       async (view) => {
         for await (const entryBatch of view.entries()) {
           for (const { latin1Key } of entryBatch) {
-            helmReleases.add(latin1Key);
             const recreatedObject = deletedObjectsByKey.get(latin1Key);
             if (recreatedObject !== undefined)
               deletedObjectsByKey.set(latin1Key, { ...recreatedObject, isRecreated: true });
@@ -135,10 +122,7 @@ export async function listDeletedKeys(
       },
     );
   }
-  const allDeletedObjects = [...deletedObjectsByKey.values()].filter(
-    ({ entry, isRecreated }) =>
-      includesRoutineDeletions || isRecreated || !helmReleases.isSuperseded(entry.latin1Key),
-  );
+  const allDeletedObjects = [...deletedObjectsByKey.values()];
   const listedDeletions = allDeletedObjects
     .filter(({ isRecreated }) => includesRecreatedKeys || !isRecreated)
     .sort((a, b) => b.deletedRevision - a.deletedRevision);
@@ -152,36 +136,17 @@ export async function listDeletedKeys(
   };
 }
 
-/** Routinely deleted kinds that nothing recreates unless they have an owner. */
-const WORKLOAD_KINDS: ReadonlySet<string> = new Set(['pods', 'jobs', 'replicasets']);
-
-/** Deletions of workloads this close to that of a namespace are searched, even if nothing else was deleted with them. */
-const NAMESPACE_DELETION_MINUTES = 60;
-
-function classifyKey(
-  key: string,
-  prefixes: readonly string[],
-): 'namespace' | 'workload' | 'routine' | 'other' {
-  const kind = getResourceKind(Buffer.from(key, 'latin1'), prefixes);
-  if (kind === 'namespaces') return 'namespace';
-  if (WORKLOAD_KINDS.has(kind)) return 'workload';
-  return isRoutinelyDeletedKind(kind) ? 'routine' : 'other';
-}
-
 /** Returns the views that can show deletions in the period, oldest first. */
 function chooseViewsWithDeletions(
   { snapshots, segments }: Timeline,
   query: DeletedKeyQuery,
 ): { snapshot: string; revision: number | undefined }[] {
-  const namespaceDeletionMinutes = segments
-    .flatMap(({ activity = [], receivedMs }) => (receivedMs < +query.since ? [] : activity))
-    .flatMap(({ kind, deleted, minute }) => (kind === 'namespaces' && deleted > 0 ? minute : []));
   let coveredRevision = -Infinity;
   return snapshots.flatMap((snapshot, index) => {
     const nextSnapshotRevision = snapshots[index + 1]?.revision ?? Infinity;
     const replayPlan = planReplay(snapshot, nextSnapshotRevision, segments);
     const lastSegmentWithDeletions = replayPlan.segments.findLast((segment) =>
-      mayHaveDeletions(segment, query, namespaceDeletionMinutes),
+      mayHaveDeletions(segment, query),
     );
     // If no change log leads to a snapshot, only the snapshot knows the deletions that etcd had not yet compacted.
     const takenAtMs = Date.parse(snapshot.time);
@@ -208,22 +173,14 @@ function chooseViewsWithDeletions(
 
 function mayHaveDeletions(
   { activity, receivedMs }: SegmentOutline,
-  { since, until, routine: includesRoutineDeletions }: DeletedKeyQuery,
-  namespaceDeletionMinutes: readonly number[],
+  { since, until, includesObjects }: DeletedKeyQuery,
 ): boolean {
-  const mayBelongToDeletedNamespace = (kind: string, minute: number): boolean =>
-    WORKLOAD_KINDS.has(kind) &&
-    namespaceDeletionMinutes.some((each) => Math.abs(each - minute) <= NAMESPACE_DELETION_MINUTES);
   if (receivedMs < +since) return false;
   // Segments from version 0.1 have no activity counts, so they are assumed to contain deletions.
   return (
     activity?.some(
       ({ minute, kind, deleted: deletedCount }) =>
-        deletedCount > 0 &&
-        (includesRoutineDeletions ||
-          !isRoutinelyDeletedKind(kind) ||
-          mayBelongToDeletedNamespace(kind, minute)) &&
-        minute * 60_000 <= +(until ?? Infinity),
+        deletedCount > 0 && (includesObjects || kind === '') && minute * 60_000 <= +(until ?? Infinity),
     ) ?? true
   );
 }

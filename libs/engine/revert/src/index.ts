@@ -1,6 +1,13 @@
 export { type KubeApi } from './cluster/kube-api.ts';
 export { type History, withHistory, type WithSource } from './incident/history.ts';
 export { type BurstDocument, listBursts } from './incident/list-bursts.ts';
+export {
+  type DeletionList,
+  type DeletionSearch,
+  listAlertDeletions,
+  listRecentDeletions,
+  readAlertChanges,
+} from './incident/list-deletions.ts';
 export { type IncidentChanges, readObjectChanges } from './incident/object-changes.ts';
 export { mayOutlastBackup, type Period, resolveDeletionIncident, resolvePeriod } from './incident/period.ts';
 export { findScopeNamespace } from './incident/scopes.ts';

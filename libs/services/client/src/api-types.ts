@@ -259,7 +259,7 @@ export interface paths {
     };
     /**
      * Search for keys that were deleted
-     * @description No values are read. Without continuous backup, the result has only the deletions that etcd had not compacted when a snapshot was taken.
+     * @description The Kubernetes objects are those that `revert` restores, and the result has no values. Without continuous backup, it has only those other keys whose deletion etcd had not compacted when a snapshot was taken.
      *
      *     Needs the role `reader`.
      */
@@ -2784,6 +2784,8 @@ export interface components {
       next?: string;
     };
     DeletedObject: {
+      /** @description Why the restored object may not be as it was. */
+      caveat?: string;
       /**
        * Format: date-time
        * @example 2026-11-24T19:31:45.123Z
@@ -2791,6 +2793,8 @@ export interface components {
       deletedAt: string;
       deletedRevision: number;
       group?: string;
+      /** @description An index into `incidents`. Absent for a key that `revert` does not restore. */
+      incident?: number;
       key?: string;
       /** @description Replaces `key` if that is not UTF-8. */
       keyBase64?: string;
@@ -2799,8 +2803,10 @@ export interface components {
       /** @description Whether the key exists again, possibly with other content. */
       recreated: boolean;
       resource?: string;
+      /** @description A revision at which the object has the version that `revert` restores. */
+      revision?: number;
       /**
-       * @description The last state can be read from this snapshot, at the revision before `deletedRevision`.
+       * @description The key can be read from this snapshot at `revision`, or else at the revision before `deletedRevision`.
        * @example 20261124t193145123z-9f86d081
        */
       snapshot: string;
@@ -2813,6 +2819,8 @@ export interface components {
        * @example prod-1
        */
       cluster: string;
+      /** @description The actions that deleted the Kubernetes objects, the newest first. */
+      incidents: components['schemas']['DeletionIncident'][];
       /** @description The newest deletions first, at most 10,000. */
       items: components['schemas']['DeletedObject'][];
       /**
@@ -2830,6 +2838,15 @@ export interface components {
       store: string;
       /** @description Whether older deletions in the period may be missing. Narrow the period or the search. */
       truncated: boolean;
+    };
+    DeletionIncident: {
+      /** @description That of its burst. Absent for a mass deletion. */
+      summary?: string;
+      /**
+       * Format: date-time
+       * @example 2026-11-24T19:31:45.123Z
+       */
+      time: string;
     };
     Drill: {
       /**
@@ -7520,6 +7537,8 @@ export interface components {
         deleted?: boolean;
         /** @description etcd keys. Without `deleted`, a key that ends with a slash selects all keys below it. */
         keys: string[];
+        /** @description Set this for the objects of an incident, at their `revision`. Owned ones are then included too. */
+        lost?: boolean;
         /** @description Default: the revision of the snapshot. */
         revision?: number;
         /**
@@ -10382,9 +10401,11 @@ export interface operations {
   searchDeleted: {
     parameters: {
       query?: {
+        /** @description The id of a mass deletion, as its problem has it. It replaces `since` and `until`. */
+        incident?: string;
         /** @description Include the keys that exist again. */
         recreated?: boolean;
-        /** @description Include the kinds that Kubernetes deletes all the time, such as events, leases, pods and jobs. The pods, jobs and replica sets of a deleted namespace are always included. */
+        /** @description Also include the objects that `revert` does not restore, such as events, leases and the pods of a Deployment. */
         routine?: boolean;
         /** @description Words that must all occur in the key: a name, a namespace or a kind. */
         search?: string;
@@ -10442,7 +10463,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Not found: `snapshot.not-found`. */
+      /** @description Not found: `snapshot.not-found`, `revert.not-stored`. */
       404: {
         headers: {
           [name: string]: unknown;

@@ -287,7 +287,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
       await client.put('/tenant-a/namespaces/shop', `${namespace}\n\vTerminating`);
       await client.txn(keys.map((key) => ({ delete: `/tenant-a/${key}` })));
     },
-    says: /The namespace shop was deleted\. 2 objects were deleted after revision \d+ \(namespaces: 1, services: 1\).*etcd-kloset revert .*deletion\/.*\/confirmations with .*recover latest/s,
+    says: /The namespace shop was deleted after revision \d+\..*etcd-kloset revert .*deletion\/.*\/confirmations with .*recover latest/s,
     remedy: (site) => site.confirmWithApi(),
   },
   {

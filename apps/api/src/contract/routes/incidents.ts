@@ -59,6 +59,10 @@ const manifestRequestSchema = z
             description:
               'Set this if the keys were deleted at or before that revision. Their last state before the deletion is used.',
           }),
+          lost: z.boolean().optional().meta({
+            description:
+              'Set this for the objects of an incident, at their `revision`. Owned ones are then included too.',
+          }),
         }),
       )
       .min(1)
@@ -242,10 +246,20 @@ const deletedSchema = z
             key: z.string().optional(),
             keyBase64: z.string().optional().meta({ description: 'Replaces `key` if that is not UTF-8.' }),
             ...objectName,
+            incident: count.optional().meta({
+              description: 'An index into `incidents`. Absent for a key that `revert` does not restore.',
+            }),
             snapshot: snapshotId.meta({
               description:
-                'The last state can be read from this snapshot, at the revision before `deletedRevision`.',
+                'The key can be read from this snapshot at `revision`, or else at the revision before `deletedRevision`.',
             }),
+            revision: revision.optional().meta({
+              description: 'A revision at which the object has the version that `revert` restores.',
+            }),
+            caveat: z
+              .string()
+              .optional()
+              .meta({ description: 'Why the restored object may not be as it was.' }),
             recreated: z
               .boolean()
               .meta({ description: 'Whether the key exists again, possibly with other content.' }),
@@ -259,6 +273,19 @@ const deletedSchema = z
           .meta({ id: 'DeletedObject' }),
       )
       .meta({ description: 'The newest deletions first, at most 10,000.' }),
+    incidents: z
+      .array(
+        z
+          .object({
+            time,
+            summary: z
+              .string()
+              .optional()
+              .meta({ description: 'That of its burst. Absent for a mass deletion.' }),
+          })
+          .meta({ id: 'DeletionIncident' }),
+      )
+      .meta({ description: 'The actions that deleted the Kubernetes objects, the newest first.' }),
     truncated: z.boolean().meta({
       description: 'Whether older deletions in the period may be missing. Narrow the period or the search.',
     }),
@@ -278,12 +305,19 @@ export const searchDeleted = defineRoute({
   tag,
   summary: 'Search for keys that were deleted',
   description:
-    'No values are read. Without continuous backup, the result has only the deletions that etcd had not compacted when a snapshot was taken.',
+    'The Kubernetes objects are those that `revert` restores, and the result has no values. Without continuous backup, it has only those other keys whose deletion etcd had not compacted when a snapshot was taken.',
   role: 'reader',
   audit: READS_KEYS,
   params: clusterParams,
   query: z.strictObject({
     store: snapshotScope.store,
+    incident: z
+      .string()
+      .regex(/^deletion\/\d{4}-\d\d-\d\dT\d\d:\d\d\/\d{1,15}(\/[\d#a-z]{1,50})?$/)
+      .optional()
+      .meta({
+        description: 'The id of a mass deletion, as its problem has it. It replaces `since` and `until`.',
+      }),
     since,
     until: optionalTimeSchema().meta({ description: 'The end of the period. Default: now.' }),
     search: z
@@ -293,12 +327,12 @@ export const searchDeleted = defineRoute({
       .meta({ description: 'Words that must all occur in the key: a name, a namespace or a kind.' }),
     routine: booleanQuerySchema().meta({
       description:
-        'Include the kinds that Kubernetes deletes all the time, such as events, leases, pods and jobs. The pods, jobs and replica sets of a deleted namespace are always included.',
+        'Also include the objects that `revert` does not restore, such as events, leases and the pods of a Deployment.',
     }),
     recreated: booleanQuerySchema().meta({ description: 'Include the keys that exist again.' }),
   }),
   answers: { 200: { description: 'The deleted keys.', schema: deletedSchema } },
-  problems: READ_PROBLEMS,
+  problems: [...READ_PROBLEMS, 'revert.not-stored'],
 });
 
 const burstSchema = z

@@ -98,10 +98,10 @@ export async function exportObjects(
       if (parsedKey !== undefined && decodedObject !== undefined) {
         const { object, kind } = decodedObject;
         if (!hasLabels(object, labels)) return;
-        const isAutoRecreated =
-          findRecreatingComponent(object) !== undefined ||
+        const isOmitted =
+          (!includesAutoRecreated && findRecreatingComponent(object) !== undefined) ||
           (resourcesToRecreate.includes('volumes') && isClaimedVolume(object));
-        if (!includesAutoRecreated && isAutoRecreated) {
+        if (isOmitted) {
           skippedCountByKind.set(kind, (skippedCountByKind.get(kind) ?? 0) + 1);
           nodeRestoreCommands.push(...buildNodeCommands(object).map(formatShellCommand));
           return;

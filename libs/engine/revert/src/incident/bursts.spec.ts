@@ -130,6 +130,16 @@ describe('the writes of one scope are divided at each |', () => {
   });
 });
 
+it('an old burst does not take the objects that are deleted in one revision with their namespace', () => {
+  const writes = [
+    parseWrite('0 ~a', 1, 'namespace/a'),
+    ...['900 -a follows', '900 -namespace', '900 -b follows'].map((text) =>
+      parseWrite(text, 2, 'namespace/a'),
+    ),
+  ];
+  expect(groupWrites(writes).map(({ length }) => length)).toEqual([1, 3]);
+});
+
 it('a gap is one burst, and clusters that share an etcd have their own bursts', () => {
   const gap = { from: 1, to: 3 };
   const writes = ['0 ~a', '1 ~b', '900 ~b', '901 ~c', '902 ~d'].map((text, revision) =>

@@ -31,7 +31,11 @@ interface OpenBurst {
 export function groupWrites(writes: readonly ScopedWrite[]): Burst[] {
   const bursts: Burst[] = [];
   const openBursts = new Map<string, OpenBurst>();
-  for (const write of writes) {
+  // A consequence continues the open burst, so its cause must have opened one first, also within one revision.
+  const causesFirst = writes.toSorted(
+    (a, b) => a.revision - b.revision || Number(a.isConsequence) - Number(b.isConsequence),
+  );
+  for (const write of causesFirst) {
     const id = write.place.prefix + write.scope;
     let burst = openBursts.get(id);
     const start = burst === undefined ? 0 : findNextStart(burst, write);

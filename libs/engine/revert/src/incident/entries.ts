@@ -3,12 +3,19 @@ import { isControllerName } from '../objects/field-managers.ts';
 import { type Burst, groupWrites, isByController, isByRevert, UNMANAGED_PAUSE_MS } from './bursts.ts';
 import { type ScopedWrite } from './scoped-writes.ts';
 import { isApplicationScope } from './scopes.ts';
+import { type RevisionSpan } from './spans.ts';
 
 /** The writes of one or more bursts, oldest first. Its range and its scopes select no other write. */
 export type Entry = readonly ScopedWrite[];
 
 export function listScopes(entry: Entry): string[] {
   return [...new Set(entry.map(({ scope }) => scope))];
+}
+
+/** The range of the entry's command. */
+export function getEntrySpan(entry: Entry): RevisionSpan {
+  const { gap, revision } = entry[0]!;
+  return gap ?? { from: revision - 1, to: entry.at(-1)!.revision };
 }
 
 export function joinEntries(entries: readonly Entry[]): Entry {
@@ -95,8 +102,8 @@ export function groupIntoEntries(writes: readonly ScopedWrite[]): Entry[] {
   const entries = new Set<Burst>(groupWrites(writes));
   const writesByScope = Map.groupBy(writes, ({ place, scope }) => place.prefix + scope);
   const isExact = (entry: Entry): boolean => {
-    const { gap, revision, place } = entry[0]!;
-    const { from, to } = gap ?? { from: revision - 1, to: entry.at(-1)!.revision };
+    const { place } = entry[0]!;
+    const { from, to } = getEntrySpan(entry);
     const selected = listScopes(entry)
       .flatMap((scope) => writesByScope.get(place.prefix + scope) ?? [])
       .filter((write) => write.revision > from && write.revision <= to);

@@ -45,6 +45,8 @@ export interface History {
   /** The parts of the period of which only the states at both ends are known. */
   readonly gaps: readonly RevisionSpan[];
   readonly keys: readonly KeyHistory[];
+  /** A result of `listAllKeys` that has every key which its later calls need. */
+  readonly relatedKeys?: readonly KeyHistory[] | undefined;
 }
 
 /** Lends a view of a snapshot at a revision to `work`. */
@@ -128,11 +130,13 @@ async function listVersions(source: Source, afterRevision: number): Promise<[str
 
 /** Lists the objects that have not changed during the history too. It reads no values. */
 export async function listAllKeys(
-  { keys, last }: History,
+  { keys, last, relatedKeys }: History,
   isWanted: (place: ObjectKey) => boolean,
 ): Promise<KeyHistory[]> {
   const changedKeys = new Set(keys.map(({ key }) => key));
   const histories = keys.filter(({ place }) => isWanted(place));
+  if (relatedKeys !== undefined)
+    return histories.concat(relatedKeys.filter(({ key, place }) => !changedKeys.has(key) && isWanted(place)));
   for await (const entries of last.view.entries()) {
     for (const entry of entries) {
       const key = entry.latin1Key;

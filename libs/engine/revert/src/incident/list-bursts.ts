@@ -1,11 +1,18 @@
 /* Lists the recent bursts for the command line and the API. The result names objects and fields, but has no values. */
 import { type CommandOptions, formatCount, suggestCommand } from '@etcd-kloset/errors';
 import { hasLabels } from '@etcd-kloset/kubernetes';
-import { formatObjectName, formatResource, getNamespace, isContainer } from '../objects/object-fields.ts';
+import {
+  formatObjectName,
+  formatResource,
+  getNamespace,
+  isContainer,
+  isCustomResource,
+} from '../objects/object-fields.ts';
 import { isByController, isHelmRecord } from './bursts.ts';
 import { type ChangeType } from './classify-change.ts';
-import { type Entry, groupIntoEntries, listScopes } from './entries.ts';
+import { type Entry, getEntrySpan, groupIntoEntries, listDeletions, listScopes } from './entries.ts';
 import { type History } from './history.ts';
+import { type LostObject, readLossesOfEntries } from './lost-objects.ts';
 import { createKeyFilter, type Selection } from './object-changes.ts';
 import { assignScopes, readWrites, type ScopedWrite } from './scoped-writes.ts';
 import { isByAnyAuthor } from './writes.ts';
@@ -60,10 +67,19 @@ export async function listBursts(
   const bursts = groupIntoEntries(assignScopes(await readWrites(history), history)).filter(
     (burst) => burst.some(isSelected) && listNetChanges(burst).length > 0,
   );
+  const newest = bursts.slice(-MAX_BURSTS);
+  const losses = await readLossesOfEntries(history, newest.filter(deletesOwner));
   return {
-    bursts: bursts.slice(-MAX_BURSTS).map((burst) => toBurstDocument(burst, commandOptions)),
+    bursts: newest.map((burst) => toBurstDocument(burst, commandOptions, losses.get(burst))),
     total: bursts.length,
   };
+}
+
+/** Such an entry may lose more objects than its writes show. */
+function deletesOwner(burst: Entry): boolean {
+  return listDeletions(burst).some(
+    ({ place }) => isContainer(place) || isCustomResource(place) || WORKLOADS.has(place.resource),
+  );
 }
 
 interface NetChange {
@@ -93,10 +109,22 @@ function rankChange({ first, type }: NetChange): number {
   return WORKLOADS.has(first.place.resource) ? 1 : 2;
 }
 
-export function toBurstDocument(burst: Entry, commandOptions: CommandOptions['revert']): BurstDocument {
-  const { scope, gap, atMs, revision } = burst[0]!;
-  const { from, to } = gap ?? { from: revision - 1, to: burst.at(-1)!.revision };
+/** @param losses the objects that its command restores, of which the backup may not have seen all go */
+export function toBurstDocument(
+  burst: Entry,
+  commandOptions: CommandOptions['revert'],
+  losses: readonly LostObject[] = [],
+): BurstDocument {
+  const { scope, gap, atMs } = burst[0]!;
+  const { from, to } = getEntrySpan(burst);
   const changes = listNetChanges(burst);
+  const changedKeys = new Set(changes.map(({ first }) => first.key));
+  const objects = [
+    ...changes.map(({ first: { place }, type: change, fields }) => ({ place, change, fields })),
+    ...losses.flatMap(({ key, place }) =>
+      changedKeys.has(key) ? [] : { place, change: 'deleted' as const, fields: [] },
+    ),
+  ];
   const [{ first: main, type }] = changes.toSorted((a, b) => rankChange(a) - rankChange(b)) as [NetChange];
   const created = changes.filter((change) => change.type === 'created');
   // In a gap, an object may have been created long before the mistake. An object with a predecessor may be a slow
@@ -118,15 +146,15 @@ export function toBurstDocument(burst: Entry, commandOptions: CommandOptions['re
     namespaces: [...new Set(burst.flatMap(({ place }) => getNamespace(place) ?? []))].sort(),
     manager: managers[0],
     managers,
-    summary: `${main.kind.toLowerCase() || formatResource(main.place)} ${main.place.name!} ${type}${changes.length === 1 ? '' : `, and ${formatCount(changes.length - 1)} more`}`,
+    summary: `${main.kind.toLowerCase() || formatResource(main.place)} ${main.place.name!} ${type}${objects.length === 1 ? '' : `, and ${formatCount(objects.length - 1)} more`}`,
     command: suggestCommand('revert', [`${from}..${to}`], {
       scope: listScopes(burst),
       deleteCreated,
       ...commandOptions,
     }),
-    objects: changes.length,
-    changes: changes
+    objects: objects.length,
+    changes: objects
       .slice(0, MAX_CHANGES)
-      .map(({ first, type: change, fields }) => ({ object: formatObjectName(first.place), change, fields })),
+      .map(({ place, ...change }) => ({ object: formatObjectName(place), ...change })),
   };
 }

@@ -1,4 +1,4 @@
-/* Turns an alert, a time or a revision range into revisions of the current timeline. */
+/* Turns an alert, a time or a revision range into revisions of one timeline. */
 import { createWriteTimeLookup, type RestorePointCatalog, type RestorePoints } from '@etcd-kloset/catalog';
 import { formatTime } from '@etcd-kloset/errors';
 import {
@@ -7,6 +7,7 @@ import {
   findMassDeletions,
   isIgnoredNamespace,
   MASS_DELETION_HISTORY_MS,
+  type MassDeletion,
   type MassDeletionPolicy,
   readUidsDeletedByReverts,
 } from '@etcd-kloset/kloset';
@@ -34,6 +35,8 @@ export interface Period {
     | {
         /** The id of the deletion as far as it is stored, which can be more than its alert has counted. It is absent if plain keys were deleted too. */
         readonly id?: string | undefined;
+        /** They cover the deleted keys outside Kubernetes. They are unknown if the change log lacks the deletion. */
+        readonly prefixes?: readonly string[] | undefined;
         readonly includesNamespace: (name: string) => boolean;
         readonly uidsDeletedByReverts: ReadonlySet<string>;
         /** The number of deletions that raises an alert. */
@@ -114,27 +117,30 @@ export async function resolveDeletionIncident(
   id: string,
   policy: MassDeletionPolicy,
 ): Promise<Period> {
-  const timeline = openTimeline(catalog);
   const [, minute, revision] = id.split('/');
   const [sinceMs, from] = [Date.parse(`${minute!}Z`), Number(revision)];
-  const segments = timeline.segments.filter(
-    ({ receivedMs }) => receivedMs >= sinceMs - MASS_DELETION_HISTORY_MS && receivedMs < sinceMs + DAY_MS,
+  const findDeletion = ({ timeline: { segments } }: RestorePoints): MassDeletion | undefined =>
+    findMassDeletions(
+      segments.filter(
+        ({ receivedMs }) => receivedMs >= sinceMs - MASS_DELETION_HISTORY_MS && receivedMs < sinceMs + DAY_MS,
+      ),
+      catalog.intactSnapshots,
+      policy,
+    ).find(({ revisionBefore }) => revisionBefore === from);
+  // A deletion stays open after a data loss or a restore, which begins another timeline.
+  const range = catalog.ranges.findLast(
+    (each) => each.from <= from && from <= each.to && findDeletion(each) !== undefined,
   );
-  const deletion = findMassDeletions(segments, catalog.intactSnapshots, policy).find(
-    ({ revisionBefore }) => revisionBefore === from,
-  );
+  const deletion = range && findDeletion(range);
+  const timeline = openTimeline(catalog, range?.timeline);
   const to = timeline.findRevisionAt(new Date(+(deletion?.until ?? sinceMs + ALERT_WINDOW_MS) - 1));
   // Revisions that were received late are dated by their segment, which may be after the end of the deletion.
   const period = timeline.toPeriod(from, Math.max(to, deletion?.lastRevision ?? 0));
   if (period.to <= from || +timeline.findWriteTime(period.to) < sinceMs)
-    throw new RevertError(
-      'revert.not-stored',
-      `the current timeline of this cluster has no mass deletion ${id}`,
-      {
-        advice:
-          'Check --cluster and --store. Without an argument, `etcd-kloset revert` lists the recent changes.',
-      },
-    );
+    throw new RevertError('revert.not-stored', `the backup of this cluster has no mass deletion ${id}`, {
+      advice:
+        'Check --cluster and --store. Without an argument, `etcd-kloset revert` lists the recent changes.',
+    });
   const includesNamespace = (name: string): boolean => !isIgnoredNamespace(name, policy.ignoreNamespaces);
   const uidsDeletedByReverts = await readUidsDeletedByReverts(cluster, period.start);
   const storedId = deletion && deletion.prefixes === undefined ? buildMassDeletionId(deletion) : undefined;
@@ -152,12 +158,21 @@ export async function resolveDeletionIncident(
   return {
     ...period,
     warnings,
-    deletions: { id: storedId, includesNamespace, uidsDeletedByReverts, ...causes },
+    deletions: {
+      id: storedId,
+      prefixes: deletion && (deletion.prefixes ?? []),
+      includesNamespace,
+      uidsDeletedByReverts,
+      ...causes,
+    },
   };
 }
 
-function openTimeline(catalog: RestorePointCatalog) {
-  const ranges = catalog.ranges.filter(({ isCurrentTimeline }) => isCurrentTimeline);
+/** @param chosen by default, the current timeline */
+function openTimeline(catalog: RestorePointCatalog, chosen?: RestorePoints['timeline']) {
+  const ranges = catalog.ranges.filter((range) =>
+    chosen === undefined ? range.isCurrentTimeline : range.timeline === chosen,
+  );
   if (ranges.length === 0)
     throw new SnapshotOperationError('moment.none', 'the cluster has no restorable snapshot');
   const { timeline, from: first } = ranges[0]!;
@@ -186,7 +201,8 @@ function openTimeline(catalog: RestorePointCatalog) {
       );
       if (missing === undefined) {
         const end = findWriteTime(last);
-        const endOfBackup = +end - +findWriteTime(to) <= MAX_PAUSE_MS ? end : undefined;
+        const mayContinue = ranges[0]!.isCurrentTimeline && +end - +findWriteTime(to) <= MAX_PAUSE_MS;
+        const endOfBackup = mayContinue ? end : undefined;
         const start = findWriteTime(lookUp(from + 1)?.isExact === true ? from + 1 : from);
         return { from, to, ranges, ...clock, start, endOfBackup, warnings: [] };
       }

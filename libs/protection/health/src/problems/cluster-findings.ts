@@ -121,11 +121,13 @@ function buildMassDeletionFinding(deletion: MassDeletionEvidence): Finding {
   const sentences = [
     isMostKeys && 'The cluster has lost most of its keys.',
     deletedNamespaces.length > 0 &&
-      `The ${formatNamespaces(deletedNamespaces)} ${wasOrWere(deletedNamespaces.length)} deleted.`,
+      `The ${formatNamespaces(deletedNamespaces)} ${wasOrWere(deletedNamespaces.length)} deleted${isOnlyNamespaces ? ` after revision ${revisionBefore}` : ''}.`,
     emptiedKinds.includes('nodes') && 'All Nodes were deleted.',
     definitions.length > 0 &&
       `The custom resource definition${definitions.length === 1 ? '' : 's'} ${formatTruncatedList(definitions)} ${wasOrWere(definitions.length)} deleted.`,
+    // Only the values show which objects a namespace has lost, so a count of its keys would contradict `revert`.
     deleted > 0 &&
+      !isOnlyNamespaces &&
       `${deleted} ${noun}${deleted === 1 ? '' : 's'}${prefixesText} ${wasOrWere(deleted)} deleted after revision ${revisionBefore}${kindsText}.`,
     survivingNamespaces.length > 0 && `The ${formatNamespaces(survivingNamespaces)} lost objects.`,
   ];

@@ -48,7 +48,7 @@ const SUMMARIES: { readonly [Type in EventType]: (data: EventData<Type>) => stri
   'cluster.recovered': (d) => `The ${formatCluster(d)} has a recent verified backup again.`,
   'cluster.gap': (d) => `The change log of ${formatCluster(d)} has a gap after revision ${d.after}.`,
   'cluster.mass-deletion': (d) =>
-    `Mass deletion in ${formatCluster(d)}: ${formatCount(d.deleted, 'key')} deleted after revision ${d.revisionBefore}.` +
+    `Mass deletion in ${formatCluster(d)}${d.isOnlyNamespaces === true ? '' : `: ${formatCount(d.deleted, 'key')} deleted`} after revision ${d.revisionBefore}.` +
     (d.deletedNamespaces === undefined
       ? ''
       : ` Deleted namespaces: ${d.deletedNamespaces.slice(0, 5).join(', ')}.`),

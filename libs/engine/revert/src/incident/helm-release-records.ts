@@ -2,10 +2,6 @@
 
 const RECORD_KEY = /^(.*\/(?:secrets|configmaps)\/[^/]+\/sh\.helm\.release\.v1\.[^/]+)\.v(\d+)$/;
 
-export function isHelmRecord(key: string): boolean {
-  return RECORD_KEY.test(key);
-}
-
 /** Tells the records that Helm has expired from those of a release that was uninstalled or deleted by mistake. */
 export class LiveHelmReleases {
   readonly #newestByRelease = new Map<string, number>();
