@@ -13,7 +13,7 @@ import {
   findNewestSnapshot,
   KlosetStoreError,
 } from '@etcd-kloset/kloset';
-import { BOOT, type Boot, type Principal, signMaintenanceOrder } from '@etcd-kloset/platform';
+import { BOOT, type Boot, hasRole, type Principal, signMaintenanceOrder } from '@etcd-kloset/platform';
 import { pollUntil } from '@etcd-kloset/timing';
 import { Inject, Injectable } from '@nestjs/common';
 import { type OrderView } from '../contract/routes/retention.ts';
@@ -129,7 +129,7 @@ export class OrdersService {
 }
 
 export function releasesRestorePoints(caller: Principal, keepRestorePoints = false): boolean {
-  return caller.role === 'admin' && !keepRestorePoints;
+  return hasRole(caller, 'admin') && !keepRestorePoints;
 }
 
 /** How long to wait for the maintenance worker before answering 202. */
