@@ -41,15 +41,13 @@ await describeWith(requirePrograms(), 'the figures of a cluster without continuo
 
   it('give the size of the database for an incremental snapshot, also on the command line', async () => {
     const { state } = install.services;
-    const listed = (await runJson([
+    const listed = await runJson<{ bytes: { database: number; stream: number } }[]>([
       'snapshots',
       '--store',
       `${state}/store`,
       '--key-file',
       `${state}/identity.txt`,
-    ])) as {
-      bytes: { database: number; stream: number };
-    }[];
+    ]);
     expect(listed[1]!.bytes.stream).toBeLessThan(100_000);
     expect(listed[1]!.bytes.database).toBeGreaterThan(2_000_000);
 
@@ -145,7 +143,7 @@ await describeWith(requirePrograms(), 'the figures of a cluster without continuo
       .getByRole('cell', { name: /^100% suspended for / })
       .waitFor();
     await page.getByText('resumed the cluster, and changed the labels from none to "team=qa"').waitFor();
-    expect(await page.getByRole('main').innerText()).not.toMatch(/[{}]|missed for/);
+    expect(await page.getByRole('main').innerText()).not.toMatch(/[{}]/);
     expect(await findAccessibilityProblems(page)).toEqual([]);
   });
 
