@@ -12,7 +12,7 @@ const FLAGS = {
   secondStoreCredentials: '--second-store-credentials',
 } as const;
 
-export type CredentialsOption = keyof typeof FLAGS;
+type CredentialsOption = keyof typeof FLAGS;
 
 /** The parameters with which an Azure or SFTP address names its credentials. */
 export const CREDENTIAL_PARAMETER =
