@@ -7,7 +7,7 @@ export {
   listAlertDeletions,
   listRecentDeletions,
   readAlertChanges,
-} from './incident/list-deletions.ts';
+} from './deleted/list-deletions.ts';
 export { type IncidentChanges, readObjectChanges } from './incident/object-changes.ts';
 export { mayOutlastBackup, type Period, resolveDeletionIncident, resolvePeriod } from './incident/period.ts';
 export { findScopeNamespace } from './incident/scopes.ts';

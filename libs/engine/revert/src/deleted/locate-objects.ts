@@ -1,7 +1,7 @@
 /* Finds the restore points from which lost objects can be read. */
 import { chooseBaseSnapshot } from '@etcd-kloset/catalog';
-import { type History } from './history.ts';
-import { type LostObject } from './lost-objects.ts';
+import { type History } from '../incident/history.ts';
+import { type LostObject } from '../incident/lost-objects.ts';
 
 export interface LocatedObject extends Omit<LostObject, 'version'> {
   /** At this revision of this snapshot, the object has the version that `revert` restores. */

@@ -2,16 +2,16 @@
 import { chooseBaseSnapshot, type RestorePointCatalog } from '@etcd-kloset/catalog';
 import { selectAlertEntries } from '../plan/select-scopes.ts';
 import { isContainer } from '../objects/object-fields.ts';
-import { groupIntoEntries, listDeletions } from './entries.ts';
+import { groupIntoEntries, listDeletions } from '../incident/entries.ts';
 import { LiveHelmReleases } from './helm-release-records.ts';
-import { type History, withHistory, type WithSource } from './history.ts';
-import { listNetChanges, toBurstDocument } from './list-bursts.ts';
+import { type History, withHistory, type WithSource } from '../incident/history.ts';
+import { listNetChanges, toBurstDocument } from '../incident/list-bursts.ts';
 import { type LocatedObject, locateObjects } from './locate-objects.ts';
-import { listLostObjects, readIncidentChanges, readLossesOfEntries } from './lost-objects.ts';
-import { type IncidentChanges } from './object-changes.ts';
-import { type Period, resolvePeriod } from './period.ts';
-import { assignScopes, readWrites } from './scoped-writes.ts';
-import { type RevisionSpan } from './spans.ts';
+import { listLostObjects, readIncidentChanges, readLossesOfEntries } from '../incident/lost-objects.ts';
+import { type IncidentChanges } from '../incident/object-changes.ts';
+import { type Period, resolvePeriod } from '../incident/period.ts';
+import { assignScopes, readWrites } from '../incident/scoped-writes.ts';
+import { type RevisionSpan } from '../incident/spans.ts';
 
 interface Deletion<Item = LocatedObject> {
   readonly time: Date;
