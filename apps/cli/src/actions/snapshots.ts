@@ -83,7 +83,7 @@ function formatSnapshotTable(snapshots: readonly ListedSnapshot[], width: number
       { title: 'REVISION', right: true },
       { title: 'ROWS', right: true },
       { title: 'NEW', right: true },
-      { title: 'STREAM', right: true },
+      { title: 'SIZE', right: true },
       { title: 'ADDED', right: true },
       { title: 'PROOF' },
       ...(hasSnapshotFlags ? [{ title: 'STATE' }] : []),
