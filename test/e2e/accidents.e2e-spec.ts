@@ -37,16 +37,7 @@ await describeWith(requireEtcd(), 'a folder store', () => {
   }
 
   async function rotateKeys(store: string): Promise<void> {
-    const words = [
-      'keys',
-      'rotate',
-      '--overlap',
-      '0',
-      '--store',
-      store,
-      '--key-file',
-      prod.store.identityFile,
-    ];
+    const words = ['keys', '0', '--store', store, '--key-file', prod.store.identityFile];
     expect(await startCommand(words).result).toMatchObject({ code: 0 });
   }
 

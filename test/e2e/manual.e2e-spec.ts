@@ -193,6 +193,10 @@ await describeWith(requireEtcd(), 'the manual shows the output of the commands t
   });
 
   it('rotate the keys', async () => {
-    await expectOnPage('keys', 'rotate', 'keys rotate --store /srv/backups --key-file identity.txt');
+    await expectOnPage(
+      'keys',
+      'rotate',
+      'keys rotate --store /srv/backups --key-file identity.txt --overlap 7d',
+    );
   });
 });

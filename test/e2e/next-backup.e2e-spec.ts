@@ -161,7 +161,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a host whose k
       const units = await HostUnits.start(site);
       await site.backUp();
       expect([await units.monitor(), units.lastPing]).toEqual([[], 'success']);
-      await site.command(['keys', 'rotate', '--overlap', '0']);
+      await site.command(['keys', 'rotate']);
       expect([await units.monitor(), units.lastPing]).toEqual([
         ['[CRITICAL] Store unavailable: retired key'],
         'fail',

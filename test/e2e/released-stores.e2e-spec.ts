@@ -137,7 +137,7 @@ await describeWith(requireEtcd(), 'a store of an earlier release', (tools) => {
       const [first] = open(format);
       const identity = [...store(), '--key-file', at('identity.txt')];
       await runJson(['restore', first!.snapshot, ...identity, '--output', at('first.db')]);
-      const { epoch } = await runJson<{ epoch: number }>(['keys', 'rotate', '--overlap', '0', ...identity]);
+      const { epoch } = await runJson<{ epoch: number }>(['keys', 'rotate', ...identity]);
       const ring = [
         'keys',
         'writer',

@@ -113,7 +113,7 @@ await describeWith(tools, 'incremental snapshots', ([etcdTools, moto]) => {
   });
 
   it('can be restored after a key rotation, which forces one full snapshot', async () => {
-    await json('keys', 'rotate', '--overlap', '0', '--store', at('store'));
+    await json('keys', 'rotate', '--store', at('store'));
     const before = incremental;
     full = incremental = await backUp();
     expect(full).toMatchObject({ proof: 'proven', full: null });

@@ -303,7 +303,7 @@ describe('the keys of a store', () => {
     });
 
     it('an expired maintenance key deletes nothing, and the error says why', async () => {
-      expect(await rotate(...keyFor('ann'), '--overlap', '0')).toMatchObject({ code: 0 });
+      expect(await rotate(...keyFor('ann'))).toMatchObject({ code: 0 });
       for (const words of [['forget', '--keep-last', '1'], ['prune']]) {
         const refused = await program.run([...words, ...rotated(), '--key-file', file('maintenance-1')]);
         expect([refused.code, refused.stderr]).toEqual([

@@ -1,6 +1,8 @@
+import { type ChildProcess } from 'node:child_process';
 import { cpSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { describeWith, EtcdCluster, requireEtcd, temporaryFolder } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { buildProgram, type Program } from './testing/program.ts';
 
 await describeWith(requireEtcd(), 'after `keys remove`,', () => {
@@ -45,6 +47,31 @@ await describeWith(requireEtcd(), 'after `keys remove`,', () => {
     const get = (key: string) => program.run(['get', snapshot, '/password', ...open('mirror', key)]);
     expect(await get('carol')).toMatchObject({ code: 1, stdout: '' });
     expect((await get('ann')).stdout).toContain('afterwards');
+  });
+
+  it('`status` asks for a new key for as long as a follower runs with the old one', async () => {
+    let follower: ChildProcess | undefined;
+    const words = ['follow', ...open('store', 'old.key'), '--cluster', 'prod', '--interval', '1s'];
+    const result = program.run([...words, '--endpoints', etcd.endpoints.join()], {
+      onStart: (child) => (follower = child),
+    });
+    try {
+      await pollUntil(
+        async () => {
+          await etcd.etcdctl(['put', '/password', 'followed']);
+          return (await program.run(['get', 'latest', '/password', ...open('store', 'ann')])).stdout.includes(
+            'followed',
+          );
+        },
+        { intervalMs: 500 },
+      );
+      await backUp('new.key');
+      expect(await listProblems()).toContain('key.expiring');
+    } finally {
+      follower?.kill();
+      await result;
+    }
+    expect(await listProblems()).not.toContain('key.expiring');
   });
 
   it('the commands that `copy` prints delete the old key files of a copy, and rotate nothing', async () => {

@@ -122,7 +122,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a key rotation
   it(
     'lets a backup wait for the key of the chunk worker if there is no overlap, and reports that as critical',
     async () => {
-      await site.command(['keys', 'rotate', '--overlap', '0']);
+      await site.command(['keys', 'rotate']);
       await keys.issue();
       keys.deliver(SERVICES.filter((service) => service !== 'chunk-worker'));
       await site.client.put('/k/0', 'after the second rotation');

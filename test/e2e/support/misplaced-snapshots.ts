@@ -27,7 +27,7 @@ export async function storeWithRevokedKey(cluster: BackedUpCluster, id: string):
   const oldKey = path.join(cluster.folder, 'old.key');
   await cp(writerKeyFile, oldKey);
   const owner = ['--store', folder, '--key-file', identityFile];
-  await runJson(['keys', 'rotate', '--overlap', '0', ...owner]);
+  await runJson(['keys', 'rotate', ...owner]);
   await rm(writerKeyFile);
   await runJson(['keys', 'writer', ...owner, '--output', writerKeyFile]);
   await storeAgain(cluster, id, oldKey, new Date(Date.now() + DAY_MS));

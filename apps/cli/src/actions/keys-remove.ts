@@ -11,6 +11,7 @@ import {
   removeKeyFiles,
   unlockNewestMasterKeys,
 } from '@etcd-kloset/kloset';
+import { DAY_MS } from '@etcd-kloset/timing';
 import { CliError } from '../cli-error.ts';
 import { type Action, type ExitCode } from '../commands/command.ts';
 import { type keysRemoveOptions } from '../commands/keys.ts';
@@ -20,6 +21,9 @@ import { readOwnerSecrets } from '../store/open-keys-from-options.ts';
 import { buildStoreOpeningOptions, verifyStoreIdentity } from '../store/store-identity.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { describeRotation, rotateAndRevoke } from './keys-rotate.ts';
+
+/** The backups continue for this long while the writers get their new keys. */
+const DEFAULT_OVERLAP_MS = 7 * DAY_MS;
 
 export const keysRemove: Action<typeof keysRemoveOptions> = async (invocation) => {
   const { options, sourceOf, environment, report, signal } = invocation;
@@ -65,7 +69,12 @@ export const keysRemove: Action<typeof keysRemoveOptions> = async (invocation) =
       );
       const note = explainLeftover(file, otherUsableFiles);
       if (note === undefined) {
-        const rotation = await rotateAndRevoke(store, invocation, { secrets, revoke: [name], newOwners });
+        const rotation = await rotateAndRevoke(store, invocation, {
+          secrets,
+          revoke: [name],
+          newOwners,
+          overlapMs: options.overlap ?? DEFAULT_OVERLAP_MS,
+        });
         const description = describeRotation(rotation);
         report.done(
           { removed: name, epoch: rotation.epoch, begins: rotation.begins, note: description },

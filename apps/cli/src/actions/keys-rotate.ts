@@ -10,7 +10,6 @@ import {
   rotateKeys,
   type Store,
 } from '@etcd-kloset/kloset';
-import { DAY_MS } from '@etcd-kloset/timing';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
 import { type keysRemoveOptions, type keysRotateOptions } from '../commands/keys.ts';
 import { buildNotPostQuantumWarning, type NewOwner, parseAndValidateNewOwners } from '../store/new-owners.ts';
@@ -19,12 +18,9 @@ import { planRemainingOwners } from '../store/remaining-owners.ts';
 import { withStorage } from '../store/with-storage.ts';
 import { UsageError } from '../usage-error.ts';
 
-/** The backups continue for this long while the writers get their new keys. */
-const DEFAULT_OVERLAP_MS = 7 * DAY_MS;
-
 export const keysRotate: Action<typeof keysRotateOptions> = async (invocation) => {
   const { options, sourceOf, report, signal } = invocation;
-  const { revoke } = options;
+  const { revoke, overlap: overlapMs = 0 } = options;
   const newOwners = await parseAndValidateNewOwners(
     {
       recipient: options.recipient,
@@ -46,7 +42,7 @@ export const keysRotate: Action<typeof keysRotateOptions> = async (invocation) =
     async (storage) => {
       const store = await openStore(storage, { warn: report.warn });
       const secrets = await readOwnerSecrets({ given: options, sourceOf, report });
-      const rotation = await rotateAndRevoke(store, invocation, { secrets, revoke, newOwners });
+      const rotation = await rotateAndRevoke(store, invocation, { secrets, revoke, newOwners, overlapMs });
       const { epoch, begins, revokedKeyFileNames } = rotation;
       report.done({ store: store.id, epoch, begins, shutOut: revokedKeyFileNames }, () =>
         describeRotation(rotation),
@@ -61,6 +57,7 @@ interface RotationRequest {
   /** The names or labels of the revoked owners' key files. */
   readonly revoke: readonly string[];
   readonly newOwners: readonly NewOwner[];
+  readonly overlapMs: number;
 }
 
 interface Rotation {
@@ -76,7 +73,7 @@ interface Rotation {
 export async function rotateAndRevoke(
   store: Store,
   { options, sourceOf, environment, report, signal }: Invocation<typeof keysRemoveOptions>,
-  { secrets, revoke, newOwners }: RotationRequest,
+  { secrets, revoke, newOwners, overlapMs }: RotationRequest,
 ): Promise<Rotation> {
   const context = { given: options, sourceOf, environment, report, signal, secrets };
   const masterKeys = await openMasterKeysAsOwner(store, context);
@@ -88,7 +85,6 @@ export async function rotateAndRevoke(
       : await planRemainingOwners({ files: previousKeyFiles, shutOut: revoke, given: newOwners, secrets });
   const notPostQuantumWarning = buildNotPostQuantumWarning(remainingOwnersPlan?.nonPostQuantumOwners ?? []);
   if (notPostQuantumWarning !== undefined) report.warn(notPostQuantumWarning);
-  const overlapMs = options.overlap ?? DEFAULT_OVERLAP_MS;
   const rotatedMasterKeys = await rotateKeys(store, masterKeys, {
     overlapMs,
     signal,
@@ -130,7 +126,7 @@ export function describeRotation({ epoch, begins, hasOverlap, revokedKeyFileName
   return [
     `started key epoch ${epoch}`,
     hasOverlap
-      ? `The old writer and maintenance keys are valid until ${begins}. If one was stolen, rotate again with --overlap 0.`
+      ? `The old writer and maintenance keys are valid until ${begins}. If one was stolen, run \`etcd-kloset keys rotate\` without --overlap.`
       : 'The old writer and maintenance keys are no longer valid.',
     'Renew them by running `etcd-kloset setup` again, or with `etcd-kloset keys writer` and `etcd-kloset keys maintenance`.',
     ...revokedKeyFileNames.map((name) => `${name} is revoked and cannot decrypt ${unreadableBackups}`),

@@ -84,15 +84,13 @@ export const keysAdd = defineCommand({
   load: async () => (await import('../actions/keys.ts')).keysAdd,
 });
 
-const overlap = valueOption(
-  'TIME',
-  'how long the old writer and maintenance keys stay valid; give 0 if a key was stolen (default: 7d)',
-  parseDurationOrZero,
-);
-
 export const keysRemoveOptions = {
   ...storeOption,
-  overlap,
+  overlap: valueOption(
+    'TIME',
+    'how long the old writer and maintenance keys stay valid; give 0 if a key was stolen (default: 7d)',
+    parseDurationOrZero,
+  ),
   recipient: { ...newOwnerOptions.recipient, about: 'the public key of another owner who stays' },
   newPassphraseFile: {
     ...newOwnerOptions.newPassphraseFile,
@@ -127,7 +125,11 @@ after \`keys rotate\`. The removed owner can decrypt the backups that are made w
 
 export const keysRotateOptions = {
   ...storeOption,
-  overlap,
+  overlap: valueOption(
+    'TIME',
+    'how long the old writer and maintenance keys stay valid, such as 12h or 7d (default: they expire immediately)',
+    parseDurationOrZero,
+  ),
   revoke: listOption(
     'KEYFILE',
     "revoke this owner's access; you must also list every other owner who keeps access, except yourself",
@@ -142,7 +144,7 @@ export const keysRotateOptions = {
 export const keysRotate = defineCommand({
   name: 'keys rotate',
   about: 'replace the keys of the store, and invalidate the old writer and maintenance keys',
-  details: `Renew the writer and maintenance keys before the overlap ends. The first backup with a new key stores all
+  details: `After a rotation, backups need new writer keys. The first backup with a new key stores all
 of the cluster's data again. Owners decrypt old and new backups with their existing keys. A revoked owner cannot read the
 backups of the new keys, but can still read older ones if they can get a copy of them.`,
   arguments: [],
@@ -150,15 +152,15 @@ backups of the new keys, but can still read older ones if they can get a copy of
   examples: [
     {
       what: 'after a writer key was stolen',
-      line: 'keys rotate --store /srv/backups/etcd --key-file me.key --overlap 0',
-    },
-    {
-      what: 'allow a week to distribute the new writer keys',
       line: 'keys rotate --store /srv/backups/etcd --key-file me.key',
     },
     {
+      what: 'allow a week to distribute the new writer keys',
+      line: 'keys rotate --store /srv/backups/etcd --key-file me.key --overlap 7d',
+    },
+    {
       what: "after carol's key was stolen; bob stays",
-      line: 'keys rotate --store /srv/backups/etcd --key-file me.key --overlap 0 --revoke carol --recipient bob=age1pq1…',
+      line: 'keys rotate --store /srv/backups/etcd --key-file me.key --revoke carol --recipient bob=age1pq1…',
     },
   ],
   load: async () => (await import('../actions/keys-rotate.ts')).keysRotate,

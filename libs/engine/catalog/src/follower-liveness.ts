@@ -22,6 +22,8 @@ export interface FollowerLiveness {
   readonly isIdle: boolean;
   /** Set if the follower cannot back up the changes of users and roles. */
   readonly missesUsers?: boolean | undefined;
+  /** The epoch of the follower's key. */
+  readonly epoch: number;
 }
 
 export function findFollowerLiveness(segments: readonly SegmentOutline[]): FollowerLiveness | undefined {
@@ -38,6 +40,7 @@ export function findFollowerLiveness(segments: readonly SegmentOutline[]): Follo
       ...segmentsWithObservationTime.map(({ upToDateAt }) => upToDateAt),
     ]),
     missesUsers: newestSegment.missesUsers,
+    epoch: newestSegment.epoch,
     isIdle: newestSegment.after === newestSegment.to,
     nextRecordBy:
       newestSegment.nextRecordBy === undefined

@@ -470,18 +470,20 @@ describe("the change log's state", () => {
       upToDateAt: at(3),
       nextRecordBy: at(500),
       isIdle: false,
+      epoch: 1,
     });
     await prod.idle(11, 20, { nextRecordBy: toMs(80) });
     expect((await readState('A')).follower).toEqual({
       upToDateAt: at(20),
       nextRecordBy: at(500),
       isIdle: true,
+      epoch: 1,
     });
     await prod.follow(11, [30], { seenAt: toMs(15), upToDateAt: undefined });
     await prod.follow(12, [40], { seenAt: undefined, upToDateAt: undefined });
     expect((await readState('A')).follower).toMatchObject({ isIdle: true });
     await prod.idle(13, 50);
-    expect((await readState('A')).follower).toEqual({ upToDateAt: at(50), isIdle: true });
+    expect((await readState('A')).follower).toEqual({ upToDateAt: at(50), isIdle: true, epoch: 1 });
   });
 
   it.each([

@@ -95,7 +95,7 @@ export interface StoredEvidence extends LockEvidence {
   /** The size of all objects of the cluster. */
   readonly bytes: number;
   readonly dataLoss?: DataLoss | undefined;
-  /** Set if the newest snapshot was made with the key of an earlier epoch than the reader's: when that key is retired. */
+  /** Set if the newest snapshot or a running follower has the key of an earlier epoch than the reader's: when that key is retired. */
   readonly oldKeyRetiresAt?: string | undefined;
   /** Set if a rotation has replaced the reader's own key: when that key is retired. */
   readonly ownKeyRetiresAt?: string | undefined;
@@ -246,7 +246,9 @@ export async function readStoredEvidence(
     ownKeyRetiresAt: listing.markers.epoch.some((id) => Number(id) > cluster.ring.epoch)
       ? await readEpochEnd(cluster.store, cluster.ring)
       : undefined,
-    oldKeyRetiresAt: newestSnapshot && (await readKeyRetirementTime(cluster, newestSnapshot.id)),
+    oldKeyRetiresAt:
+      newestSnapshot &&
+      (await readKeyRetirementTime(cluster, newestSnapshot.id, changeLogEvidence.changeLog?.follower, now)),
     dataLoss: newestSnapshot && (await findDataLoss(cluster, newestSnapshot)),
     ...(newestSnapshot &&
       (await readLockEvidence(cluster, listing, newestSnapshot.id, now, taskResults.locks?.body))),
@@ -288,10 +290,17 @@ function expectsFollower(policy: ProtectionPolicy | undefined): boolean {
   return (policy?.maxLagMs ?? policy?.followIntervalMs) !== undefined;
 }
 
-async function readKeyRetirementTime(cluster: Cluster, snapshot: string): Promise<string | undefined> {
+async function readKeyRetirementTime(
+  cluster: Cluster,
+  snapshot: string,
+  follower: ChangeLogState['follower'],
+  now: Date,
+): Promise<string | undefined> {
   if (cluster.ring.epochs.length === 1) return undefined;
   const record = await ignoreObjectError(readSummaryAndEpoch(cluster, snapshot));
-  return cluster.ring.epochs.find(({ epoch }) => epoch > (record?.epoch ?? Infinity))?.created;
+  const runningFollower = +(follower?.nextRecordBy ?? 0) >= +now ? follower : undefined;
+  const oldestEpoch = Math.min(record?.epoch ?? Infinity, runningFollower?.epoch ?? Infinity);
+  return cluster.ring.epochs.find(({ epoch }) => epoch > oldestEpoch)?.created;
 }
 
 async function readOpenMassDeletions(

@@ -212,6 +212,8 @@ async function advance(
   if (digest(objects.filter((object) => !added.includes(object))) !== folder.digest) return undefined;
   const isSmallFolder = folder.prefix === clusterPrefix(cluster.id);
   if (added.length > 0) {
+    // A snapshot with the new key does not show that the follower has it too.
+    if (stored.oldKeyRetiresAt !== undefined) return undefined;
     if (stored.newest === undefined || (isSmallFolder && objects.length > SMALL_FOLDER_OBJECTS))
       return undefined;
     if (added.some(({ name }) => !BACKUP_OBJECT_KINDS.includes(parseObjectName(name).kind))) return undefined;
@@ -232,7 +234,6 @@ async function advance(
       verifiedUpTo: summary.revision,
       retiredAt: undefined,
       expiryStartsAt: undefined,
-      oldKeyRetiresAt: undefined,
     };
     snapshots = addKeptSnapshot(snapshots, summary, modified);
   }

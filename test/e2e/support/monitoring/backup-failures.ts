@@ -188,7 +188,7 @@ export const BACKUP_FAILURES: readonly FailureRow[] = [
       // A copy of the store stands in for a program that ignores the rotation.
       const copy = path.join(site.folder, 'copy');
       await cp(folder, copy, { recursive: true });
-      await site.command(['keys', 'rotate', '--overlap', '0']);
+      await site.command(['keys', 'rotate']);
       await site.jump(HOUR_MS);
       const forged = await site.backUp('--store', copy, '--key-file', writerKeyFile);
       await cp(copy, folder, { recursive: true, force: false });

@@ -84,9 +84,9 @@ function buildOldKeysFinding(keys: NonNullable<StoreEvidence['oldKeys']>, now: D
     ...(isRetired && { severity: 'critical', reason: 'already retired' }),
     clusters,
     action: 'renew-key',
-    cause: `The last backup of ${formatTruncatedList(clusters)} used a key that ${isRetired ? 'was' : 'is'} retired at ${formatTime(retiresAt!)}. Backups with that key fail from then on.`,
+    cause: `The last snapshot or the follower of ${formatTruncatedList(clusters)} used a key that ${isRetired ? 'was' : 'is'} retired at ${formatTime(retiresAt!)}. Backups with that key fail from then on.`,
     remedy:
-      'Replace the key of each of these clusters with a new one. The problem closes with their next backups.',
+      'Replace the key of each of these clusters with a new one, and restart its follower. The problem closes with their next backups.',
   };
 }
 

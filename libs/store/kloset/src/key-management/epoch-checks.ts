@@ -104,7 +104,7 @@ function isAnnouncementTrusted(ring: KeyRing, { isByOwner }: Pick<Announcement, 
 
 /** The warning for an announcement that only the maintenance key signed. */
 export function formatUnsignedAnnouncementWarning(name: string): string {
-  return `${name} announces a key rotation, but no owner signed it, so it is ignored. Either an owner rotated the keys with an earlier release, or a maintenance key was stolen. An owner should run \`etcd-kloset keys rotate --overlap 0\`.`;
+  return `${name} announces a key rotation, but no owner signed it, so it is ignored. Either an owner rotated the keys with an earlier release, or a maintenance key was stolen. An owner should run \`etcd-kloset keys rotate\`.`;
 }
 
 /** What a backup needs to check whether its keys are still valid. */
