@@ -3,7 +3,7 @@ import { type StoreErrorCode } from '@etcd-kloset/kloset';
 import { type JobsErrorCode } from '@etcd-kloset/jobs/internal';
 import { type SnapshotOperationErrorCode } from '@etcd-kloset/snapshot-io';
 import { type PlatformErrorCode, type StoreOutageCode } from '@etcd-kloset/platform';
-import { type RevertError } from '@etcd-kloset/revert';
+import { type RevertErrorCode } from '@etcd-kloset/revert';
 import { type StorageErrorCode } from '@etcd-kloset/storage';
 import { type ApiErrorCode } from '../api-error.ts';
 
@@ -13,7 +13,7 @@ type LibraryErrorCode =
   | JobsErrorCode
   | PlatformErrorCode
   | StorageErrorCode
-  | RevertError['code'];
+  | RevertErrorCode;
 
 /** The HTTP status of each of the API's own errors. */
 const API_STATUSES = {

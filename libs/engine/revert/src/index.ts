@@ -19,5 +19,5 @@ export { describeStep, hasWrites, planRevert, type RevertPlan } from './plan/pla
 export { isWrite, type Step } from './plan/plan-step.ts';
 export { findClusterPrefixes } from './plan/same-cluster.ts';
 export { type ScopeSelection, selectAlertEntries, selectScopes } from './plan/select-scopes.ts';
-export { RevertError } from './revert-error.ts';
+export { RevertError, type RevertErrorCode } from './revert-error.ts';
 export { type RevertOutcome, writePlan } from './write/write-plan.ts';

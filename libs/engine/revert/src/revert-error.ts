@@ -1,6 +1,6 @@
 import { KlosetError } from '@etcd-kloset/errors';
 
-type RevertErrorCode =
+export type RevertErrorCode =
   /** The kubeconfig is missing or unreadable, or its credentials cannot be obtained. */
   | 'revert.bad-kubeconfig'
   /** The Kubernetes API server did not respond. */
