@@ -1,8 +1,13 @@
 import { mkdtemp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { describeWith, reserveFreePorts, temporaryFolder } from '@etcd-kloset/testing';
+import {
+  CLIENT,
+  IdentityProvider,
+  describeWith,
+  reserveFreePorts,
+  temporaryFolder,
+} from '@etcd-kloset/testing';
 import { type Browser } from 'playwright-core';
-import { CLIENT, IdentityProvider } from '../../apps/api/src/spec-support/identity-provider.ts';
 import { openBrowser, openConsole } from './support/browser.ts';
 import { requirePrograms, type Services, startServices } from './support/services.ts';
 

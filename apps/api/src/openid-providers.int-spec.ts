@@ -2,6 +2,9 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type ConfigurationInput } from '@etcd-kloset/platform';
 import {
+  CLIENT,
+  IdentityProvider,
+  type ProviderProfile,
   describeWith,
   reserveFreePorts,
   RedisServer,
@@ -10,7 +13,6 @@ import {
 } from '@etcd-kloset/testing';
 import { decodeJwt } from 'jose';
 import { Browser } from './spec-support/browser.ts';
-import { CLIENT, IdentityProvider, type ProviderProfile } from './spec-support/identity-provider.ts';
 import { startTestApi, type TestApi } from './spec-support/test-api.ts';
 
 type OpenId = Partial<NonNullable<NonNullable<ConfigurationInput['api']>['openid']>>;

@@ -1,6 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import {
+  CLIENT,
+  IdentityProvider,
   describeWith,
   reserveFreePorts,
   RedisServer,
@@ -9,7 +11,6 @@ import {
   temporaryFolder,
   Tinyproxy,
 } from '@etcd-kloset/testing';
-import { CLIENT, IdentityProvider } from './spec-support/identity-provider.ts';
 import { startTestApi } from './spec-support/test-api.ts';
 
 const folder = temporaryFolder();

@@ -92,3 +92,4 @@ export { KubeApiserver, type KubeApiserverOptions } from './kube/kube-apiserver.
 export { type ApiObject, KubeClient } from './kube/kube-client.ts';
 export { type CommandResult, tryRunCliInProcess } from './run-in-process.ts';
 export { unpackDebianPackages } from './tools/debian-packages.ts';
+export { CLIENT, IdentityProvider, type ProviderProfile } from './identity-provider.ts';
