@@ -111,4 +111,49 @@ await describeWith(requireEtcd(), 'write-back into an etcd with the id of the ba
     await writeBack(0, '--target-cluster', 'staging');
     expect(await readPassword()).toBe('prod');
   });
+
+  describe('if the store knows an etcd with an identical history as another cluster', () => {
+    let staging: EtcdCluster;
+    let stagingClient: EtcdClient;
+    const readStagingPassword = async (): Promise<string | undefined> =>
+      (await stagingClient.range('/app/password')).kvs[0]?.value.toString();
+
+    beforeEach(async () => {
+      staging = await EtcdCluster.start();
+      stagingClient = await staging.createClient();
+      for (const key of KEYS) await stagingClient.put(key, 'staging');
+      await run(0, 'backup', '--cluster', 'staging', '--endpoints', staging.endpoints.join());
+    });
+    afterEach(() => staging.stop());
+
+    it('writes into it only under that name, which the printed command gives', async () => {
+      const endpoints = ['--endpoints', staging.endpoints.join()];
+      for (const name of ['prod', 'test'])
+        expect(await writeBack(1, ...endpoints, '--target-cluster', name)).toContain(
+          `it is staging, not ${name}`,
+        );
+      const refusal = await writeBack(1, ...endpoints);
+      expect(refusal).toContain('it is staging, not prod');
+      expect(await readStagingPassword()).toBe('staging');
+
+      await run(0, ...findCommands(refusal).at(-1)!.words);
+      expect(await readStagingPassword()).toBe('prod');
+    });
+
+    it('does not write into the source under that name', async () => {
+      await client.delete('/app/password');
+      expect(await writeBack(1, '--target-cluster', 'staging')).toContain('it is prod, not staging');
+      expect(await readPassword()).toBeUndefined();
+    });
+  });
+
+  it('tells two clusters with one id and an identical history apart by their endpoints', async () => {
+    await replaceWithTwin();
+    await putAll(KEYS, 'staging');
+    const endpoints = ['--endpoints', etcd.endpoints.join().replace('127.0.0.1', 'localhost')];
+    await run(0, 'backup', '--cluster', 'staging', ...endpoints);
+    expect(await writeBack(1, ...endpoints)).toContain('it is staging, not prod');
+    expect(await readPassword()).toBe('staging');
+    await writeBack(0, ...endpoints, '--target-cluster', 'prod');
+  });
 });

@@ -9,7 +9,7 @@ export { type EtcdClient } from './client/client.ts';
 export { connectEtcd } from './client/connect-etcd.ts';
 export { type Alarm, type Member, type MemberHash, type MemberStatus } from './client/member-types.ts';
 export { type EtcdAuth, type EtcdConnection, type EtcdTls } from './client/connection-settings.ts';
-export { parseApiServer, parseEndpoint } from './client/endpoint-address.ts';
+export { parseApiServer, parseEndpoint, toNormalizedHostPort } from './client/endpoint-address.ts';
 export { EndpointFilter, isValidEndpointPattern } from './client/endpoint-filter.ts';
 export { EtcdError } from './client/etcd-error.ts';
 export { readClientCertificateExpiry } from './client/tls-files.ts';
