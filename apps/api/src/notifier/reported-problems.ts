@@ -26,7 +26,7 @@ const MAX_SOURCES_PER_CALLER = 10;
 const EVENT_SOURCE_PREFIX = 'event ';
 
 /** Replaces the problems that a component has reported. */
-export async function saveReport(
+async function saveReport(
   { client, prefix }: RedisHandle,
   source: string,
   items: readonly ReportedProblem[],

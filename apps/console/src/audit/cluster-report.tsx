@@ -203,7 +203,7 @@ export function formatLongestGap({ longestGap }: ClusterAudit): string {
 }
 
 /** Keeps the hours and minutes that `formatDuration` drops, so that a gap is not understated. */
-export function formatLongDuration(seconds: number): string {
+function formatLongDuration(seconds: number): string {
   if (seconds < 60) return formatDuration(Math.ceil(seconds));
   const minutes = Math.round(seconds / 60);
   return Object.entries({
