@@ -184,7 +184,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'the CLI and th
       ).toEqual(access);
     }
     expect((await readAccess('edge')).find(({ action }) => action === 'cluster')?.detail).toContain(
-      '{"team":"shop"}',
+      'registered with the labels "team=shop"',
     );
     await site.call('POST', '/v1/stores/main/maintenance/check');
     for (const cluster of CLUSTERS)
