@@ -76,8 +76,10 @@ export class InventoryService {
       .flatMap((store) => this.listInStore(store))
       .filter(({ name }) => isSelected(name));
     if (selected.length === 0) return [];
-    // A definition that cannot be used is reported as a problem of its own.
-    const unusableNames = new Set(registry.listProblems().map(({ cluster }) => cluster));
+    // A definition that cannot be used is reported as a problem of its own. A corrupt one may have held only the name.
+    const unusableNames = new Set(
+      registry.listProblems().flatMap(({ cluster, isCorrupt }) => (isCorrupt ? [] : cluster)),
+    );
     const places = selected.filter(({ name }) => !unusableNames.has(name));
     const getNewestId = ({ name, store }: ClusterPlace): string =>
       findNewestClusterSnapshots(this.storeIndex.get(store), name).newest?.id ?? '';

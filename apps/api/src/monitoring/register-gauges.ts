@@ -24,6 +24,7 @@ import { type ClusterPlace } from '../store-index/readings.service.ts';
 import { type RedisMonitor } from '../redis/redis-monitor.ts';
 import { type RunHistoryService } from '../store-index/run-history.service.ts';
 import { type StoreIndexService } from '../store-index/store-index.service.ts';
+import { listLeftOutClusters } from '../problems/left-out-clusters.ts';
 
 /** The stored state of a cluster in one store. */
 export type StoredCluster = ClusterPlace & Pick<ClusterReading, 'stored'>;
@@ -78,16 +79,10 @@ export function registerStoreAndQueueGauges(
   const readQueueDepths = () => redisMonitor.runIfAvailable(() => queueDepths(redis, listQueueNames()));
   const unregisterCallbacks = [
     metrics.clustersLeftOut.observe(() => {
-      const knownClusterNames = new Set(clusterAccess.listLastKnown().map(({ name }) => name));
-      // A cluster that falls back to an older definition is not counted, because it is still backed up.
-      const unreadableClusterProblems = registry
-        .listProblems()
-        .filter(
-          ({ kind, cluster }) =>
-            kind === 'unreadable' && cluster !== undefined && !knownClusterNames.has(cluster),
-        );
+      const problems = registry.listProblems();
+      const storeByCluster = new Map(clusterAccess.listLastKnown().map(({ name, store }) => [name, store]));
       return stores.names.map((name) => ({
-        value: unreadableClusterProblems.filter(({ store }) => store === name).length,
+        value: listLeftOutClusters(problems, name, storeByCluster).length,
         labels: { store: name },
       }));
     }),

@@ -33,7 +33,7 @@ export class StoreScanTasks extends BackgroundService {
   @Inject(ReadingsService) private readonly readings!: ReadingsService;
 
   protected start(): BackgroundTask[] {
-    const { config, log, stores } = this.boot;
+    const { config, log, registry, stores } = this.boot;
     const registrySync = startClusterRegistrySync(this.boot);
     const startLoop = (name: string, runRound: (signal: AbortSignal) => Promise<void>): Rounds =>
       startBackgroundLoop({ name, log, everyMs: config.api.storeScan }, (signal) =>
@@ -58,6 +58,12 @@ export class StoreScanTasks extends BackgroundService {
       ...[...loopsByStore.values()].flatMap((loops) => Object.values(loops)),
       registrySync,
 
+      // Only a rebuild closes the problem of a definition that has been replaced.
+      this.eventHub.listen(({ event: { type, data } }) => {
+        if (!['cluster.registered', 'cluster.changed', 'cluster.removed'].includes(type)) return;
+        const { cluster } = data as { cluster: string };
+        if (registry.listProblems().some((each) => each.cluster === cluster)) registrySync.wake();
+      }),
       this.eventHub.listen(({ id, event: { type, data } }) => {
         if (!['cluster.gap', 'cluster.registered', 'cluster.removed'].includes(type)) return;
         const { store, cluster } = data as { store: string; cluster: string };

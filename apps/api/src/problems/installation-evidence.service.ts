@@ -36,6 +36,7 @@ import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { DeliveryLog } from '../notifier/delivery-log.ts';
 import { findOutdatedKeys } from './outdated-keys.ts';
 import { readReportsAndDropExpired } from '../notifier/reported-problems.ts';
+import { listLeftOutClusters } from './left-out-clusters.ts';
 
 const MAINTENANCE_LATE_MS = 3 * 24 * 60 * MINUTE_MS;
 const MAINTENANCE_WAIT_MS = 10 * MINUTE_MS;
@@ -152,17 +153,7 @@ export class InstallationEvidenceService {
           ? { cluster: each.name, retiresAt: each.oldKeyRetiresAt }
           : [],
       ),
-      // A cluster that falls back to an older definition is not reported as left out, because it is still backed up.
-      leftOut: registry
-        .listProblems()
-        .flatMap(({ kind, store, cluster, message, isRefused }) =>
-          kind === 'unreadable' &&
-          store === name &&
-          cluster !== undefined &&
-          (isRefused || storeByRegisteredCluster?.has(cluster) === false)
-            ? [{ cluster, message, isRefused }]
-            : [],
-        ),
+      leftOut: listLeftOutClusters(registry.listProblems(), name, storeByRegisteredCluster),
       otherClusters:
         storeByRegisteredCluster &&
         clusters

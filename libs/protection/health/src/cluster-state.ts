@@ -2,10 +2,12 @@
 import {
   type Cluster,
   clusterByName,
+  describeCorruptDefinition,
   ignoreObjectError,
   listSegmentObjects,
   mapReadableClusters,
   MASS_DELETION_HISTORY_MS,
+  readClusterDefinition,
   readPolicy,
   SKEW_MS,
   findHarmfulRules,
@@ -115,7 +117,11 @@ export async function readStoreStatus(
         options,
       );
       if (options.testsWritesAs !== undefined) await recordOpenDeletions(cluster, stored, now);
-      return stored;
+      const corruptDefinition = await describeCorruptDefinition(
+        cluster,
+        await readClusterDefinition(cluster),
+      );
+      return corruptDefinition === undefined ? stored : { ...stored, corruptDefinition };
     },
     (_, { message }) => ({ ...NOTHING_STORED, refusedObject: message }),
   );
@@ -145,6 +151,15 @@ export async function assessStore(
   const storeEvidence = {
     name: url,
     isEmpty: clusterEvidenceList.length === 0,
+    leftOut: [...evidenceByCluster].flatMap(([cluster, { corruptDefinition }]) =>
+      corruptDefinition === undefined
+        ? []
+        : {
+            cluster,
+            message: `The definition of ${cluster} cannot be read: ${corruptDefinition}`,
+            isCorrupt: true as const,
+          },
+    ),
     oldKeys: clusterEvidenceList.flatMap(({ name, policy }) => {
       const stored = evidenceByCluster.get(name)!;
       const retiresAt = stored.oldKeyRetiresAt ?? stored.ownKeyRetiresAt;

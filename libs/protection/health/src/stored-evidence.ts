@@ -114,6 +114,8 @@ export interface StoredEvidence extends LockEvidence {
   readonly expiryStartsAt?: Date | undefined;
   /** The storage's error for an object of the cluster. The rest of the evidence is then empty. */
   readonly refusedObject?: string | undefined;
+  /** See `describeCorruptDefinition`. Only `status` sets it, because the API learns it from its registry. */
+  readonly corruptDefinition?: string | undefined;
   /** The policy that the owner has signed. The configuration of the services cannot loosen it. */
   readonly ownerPolicy?: ProtectionPolicy | undefined;
   readonly taskResults?: TaskResults | undefined;

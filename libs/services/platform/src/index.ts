@@ -71,7 +71,12 @@ export {
   listChannelSettings,
   readWebhookSecrets,
 } from './notifications/channel-settings.ts';
-export { type ClusterRegistry, type Expected, type RegisteredCluster } from './registry/registry-types.ts';
+export {
+  type ClusterRegistry,
+  type Expected,
+  type RegisteredCluster,
+  type RegistryProblem,
+} from './registry/registry-types.ts';
 export { resolveAttachments, resolveConnection } from './registry/resolve-connection.ts';
 export {
   parseDefinitionKeys,

@@ -152,6 +152,7 @@ export {
 export {
   listClusterIds,
   resolveClusterName,
+  describeCorruptDefinition,
   ensureClusterConfigObject,
   listClusters,
   listRetiredConfigNames,

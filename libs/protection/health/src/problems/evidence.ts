@@ -286,7 +286,12 @@ export interface StoreEvidence extends PartialEvidence {
   readonly locks?: readonly ExpiringLock[] | undefined;
   /** Registered clusters whose definitions cannot be read or verified. */
   readonly leftOut?:
-    | readonly { readonly cluster: string; readonly message: string; readonly isRefused?: true | undefined }[]
+    | readonly {
+        readonly cluster: string;
+        readonly message: string;
+        readonly isRefused?: true | undefined;
+        readonly isCorrupt?: true | undefined;
+      }[]
     | undefined;
   /** The clusters that have backups here, but are not backed up here by the services: copies, for example. */
   readonly otherClusters?: readonly (MaintenanceEvidence & { readonly name: string })[] | undefined;

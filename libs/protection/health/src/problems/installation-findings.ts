@@ -41,17 +41,22 @@ export function* findStoreProblems(store: StoreEvidence, now: Date): Generator<F
     };
   if (locks.length > 0) yield buildExpiringLocksFinding(name, locks, now);
   if (oldKeys.length > 0) yield buildOldKeysFinding(oldKeys, now);
-  for (const { cluster, message, isRefused } of leftOut)
+  for (const { cluster, message, isRefused, isCorrupt } of leftOut)
     yield {
       code: 'cluster.left-out',
       subject: cluster,
       clusters: [cluster],
       // The cluster's labels are in its unusable definition, so the problem may concern any notification channel.
       hasUnknownClusters: true,
-      cause: isRefused
-        ? asSentence(message)
-        : `The definition of the cluster is invalid or unsigned: ${asSentence(message)}`,
-      remedy: isRefused ? REFUSED_OBJECT_REMEDY : 'Register the cluster again, or sign its definition.',
+      cause:
+        isRefused || isCorrupt
+          ? asSentence(message)
+          : `The definition of the cluster is invalid or unsigned: ${asSentence(message)}`,
+      remedy: isRefused
+        ? REFUSED_OBJECT_REMEDY
+        : isCorrupt
+          ? 'Register the cluster again, or retire it. If it never had a definition, take a backup.'
+          : 'Register the cluster again, or sign its definition.',
     };
   for (const { task, message, advice } of failedTasks)
     yield {

@@ -98,7 +98,7 @@ export const PROBLEM_KINDS = {
   'name.ambiguous': defineProblemKind('critical', 'Ambiguous cluster name', OVERDUE, {
     explains: ['change-log.gap', 'retention.stopped'],
   }),
-  'cluster.left-out': defineProblemKind('critical', 'Cluster is not backed up', OVERDUE, {
+  'cluster.left-out': defineProblemKind('critical', 'Cluster is not backed up as defined', OVERDUE, {
     explains: [...LATE_BACKUPS, 'change-log.lagging'],
   }),
   'etcd.unavailable': defineProblemKind('critical', 'etcd unavailable', ['backup.failed'], {

@@ -266,7 +266,7 @@ function toSignedBytes({
 }
 
 /**
- * Whether a backup wrote this definition again to replace a corrupt version, which explains why its version number is
+ * Whether a backup of release 0.7 or earlier wrote this definition again to replace a corrupt version, which explains why its version number is
  * higher than the signed one. In a replay attack, by contrast, a removal or another signed definition lies between the
  * two version numbers.
  */

@@ -6,6 +6,7 @@ import {
   clusterConfigObjectName,
   createCredentialRing,
   ensureClusterConfigObject,
+  readClusterDefinition,
   issueWriterCredential,
   type KeyRing,
   openStore,
@@ -228,7 +229,7 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       });
     });
 
-    it('falls back to the previous definition if the newest is corrupt, also after a backup rewrites it', async () => {
+    it('falls back to the previous definition if the newest is corrupt, also in the copy that an earlier release made of it', async () => {
       const registry = place.newRegistry({ definitionKeys: api });
       await registry.save(sampleDefinition('prod'));
       await registry.save(sampleDefinition('prod', { proof: 'none' }));
@@ -239,10 +240,13 @@ await describeWith(requireRedis(), 'the authentication of cluster definitions', 
       chmodSync(newest, 0o600);
       writeFileSync(newest, readFileSync(newest).fill(0, 40, 50));
       await ensureClusterConfigObject(cluster, 'prod', ['00000001', '00000002'], new Date());
-      await storage.close();
       await place.redis.client.flushall();
-      const reader = place.newRegistry({ definitionKeys: worker });
-      expect(await reader.getFromStore('prod')).toMatchObject({ version: 3, proof: 'all' });
+      const read = () => place.newRegistry({ definitionKeys: worker }).getFromStore('prod');
+      expect(await read()).toMatchObject({ version: 1, proof: 'all' });
+      const { definition } = (await readClusterDefinition(cluster))!;
+      await writeClusterDefinition(cluster, 'prod', { definition }, new Date());
+      await storage.close();
+      expect(await read()).toMatchObject({ version: 4, proof: 'all' });
     });
 
     it('enforces the signed secrets folder despite tampering', async () => {

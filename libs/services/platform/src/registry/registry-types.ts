@@ -46,6 +46,8 @@ export interface RegistryProblem {
   readonly needsNewerKey?: true;
   /** Set if the storage refuses the definition. The cached one stays in use. */
   readonly isRefused?: true;
+  /** Set if the newest definition is corrupt. An older one is used, if there is one. */
+  readonly isCorrupt?: true;
 }
 
 /** The precondition of a change: a version, `new` for no existing cluster, or undefined for none. */

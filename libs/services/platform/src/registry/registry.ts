@@ -410,7 +410,7 @@ class Registry implements ClusterRegistry {
         this.#knownDefinitions,
         this.#warn,
       );
-      this.#readProblems.set(store, this.#nameRefusedClusters(openedStore, definitionReadProblems));
+      this.#readProblems.set(store, this.#nameUnreadableClusters(openedStore, definitionReadProblems));
       this.#loadedStores.add(store);
       this.#failedAt.delete(store);
     } catch (error) {
@@ -420,11 +420,11 @@ class Registry implements ClusterRegistry {
   }
 
   /** Replaces folder ids by the known names. A cluster of the configuration file needs no stored definition. */
-  #nameRefusedClusters(
+  #nameUnreadableClusters(
     { config, ring }: OpenedStore,
     problems: readonly RegistryProblem[],
   ): readonly RegistryProblem[] {
-    if (!problems.some(({ isRefused }) => isRefused)) return problems;
+    if (!problems.some(({ isRefused, isCorrupt }) => isRefused ?? isCorrupt)) return problems;
     const knownNames = ring.clusterOnly
       ? [ring.clusterOnly.name]
       : [
@@ -433,7 +433,7 @@ class Registry implements ClusterRegistry {
         ];
     const namesByFolder = new Map(knownNames.map((name) => [ring.getClusterId(name), name]));
     return problems.flatMap((problem) => {
-      if (!problem.isRefused) return problem;
+      if (!problem.isRefused && !problem.isCorrupt) return problem;
       const cluster = namesByFolder.get(problem.cluster!) ?? problem.cluster!;
       return Object.hasOwn(this.#config.clusters, cluster) ? [] : { ...problem, cluster };
     });

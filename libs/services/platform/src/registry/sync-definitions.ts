@@ -6,6 +6,7 @@ import {
   clusterById,
   clusterByName,
   concernsOnlyCluster,
+  describeCorruptDefinition,
   KlosetStoreError,
   readClusterDefinition,
   readClusterName,
@@ -156,9 +157,20 @@ export async function readClusterEntry(
     cluster: name,
     message: `The store ${store} has a definition of ${name === undefined ? `the cluster with the folder ${cluster.id}` : JSON.stringify(name)} that cannot be read: ${reason}`,
   });
+  // Without a readable snapshot, the folder stands for the name.
+  const findName = async (): Promise<string> =>
+    cluster.name ?? (await readClusterName(cluster)) ?? cluster.id;
   try {
     const storedDefinition = await readClusterDefinition(cluster);
-    if (storedDefinition === undefined) return {};
+    const corruption = await describeCorruptDefinition(cluster, storedDefinition);
+    const corruptionProblem: RegistryProblem | undefined =
+      corruption === undefined
+        ? undefined
+        : {
+            ...buildUnreadableProblem(storedDefinition?.name ?? (await findName()), corruption),
+            isCorrupt: true,
+          };
+    if (storedDefinition === undefined) return { problem: corruptionProblem };
     const {
       name,
       number: versionNumber,
@@ -167,12 +179,13 @@ export async function readClusterEntry(
       unreadable,
     } = storedDefinition;
     const problem =
-      unreadable.length === 0
+      corruptionProblem ??
+      (unreadable.length === 0
         ? undefined
         : buildUnreadableProblem(
             name,
-            `configuration ${unreadable.join(', ')} is corrupt or needs a newer key, so an older one is used.`,
-          );
+            `configuration ${unreadable.join(', ')} needs a newer key or release, so an older one is used.`,
+          ));
     // A CLI backup stores only the cluster's name, without a definition.
     if (!isRemoved && rawEnvelope === undefined) return { problem };
     const labels = isRemoved ? { labels: await readLabelsBeforeRemoval(cluster, storedDefinition) } : {};
@@ -181,11 +194,10 @@ export async function readClusterEntry(
       problem,
     };
   } catch (error) {
-    if (await concernsOnlyCluster(cluster.store, error)) {
-      // Without a readable snapshot, the folder stands for the name.
-      const name = cluster.name ?? (await readClusterName(cluster)) ?? cluster.id;
-      return { problem: { ...buildUnreadableProblem(name, (error as Error).message), isRefused: true } };
-    }
+    if (await concernsOnlyCluster(cluster.store, error))
+      return {
+        problem: { ...buildUnreadableProblem(await findName(), (error as Error).message), isRefused: true },
+      };
     if (!(error instanceof KlosetStoreError)) throw error;
     return { problem: buildUnreadableProblem(undefined, describeError(error)) };
   }

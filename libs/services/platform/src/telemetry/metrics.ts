@@ -68,7 +68,7 @@ export const METRICS = {
     help: 'Bytes of encrypted chunks written to stores.',
   }),
   clustersLeftOut: defineGauge('kloset_clusters_left_out', ['store'], {
-    help: 'Registered clusters that are not backed up because their definition is unreadable or unsigned.',
+    help: 'Registered clusters whose newest definition is not used, because it is unreadable or unsigned.',
   }),
   declaredClusters: defineGauge('kloset_declared_clusters', ['state'], {
     help: 'Clusters that Kubernetes resources declare. The state is "ready" or "not-ready".',

@@ -51,8 +51,8 @@ export interface NamedCluster {
 }
 
 /**
- * Writes a configuration with the cluster's name, unless a readable one exists. If the newest configuration
- * is damaged, the new one carries over the last readable definition.
+ * Writes a configuration with the cluster's name, unless a readable one exists. It never repeats an older
+ * definition, because that would hide the loss of a newer one.
  *
  * @param configIds the numbers of the existing configurations; only the newest is used
  * @param warn called when a damaged configuration has been rewritten
@@ -80,31 +80,37 @@ export async function ensureClusterConfigObject(
     !(await isClusterConfigObjectCorrupt(cluster, relistedNewestNumber))
   )
     return;
-  const previousDefinition = await readClusterDefinition(cluster);
-  const carriedDefinition = definitionToCarryOver(previousDefinition);
   const nextConfigNumber = Number(relistedNewestNumber) + 1;
-  if (
-    (await putClusterConfigObject(cluster, nextConfigNumber, {
-      name,
-      created: createdAt,
-      ...carriedDefinition,
-    })) === 'exists'
-  )
+  if ((await putClusterConfigObject(cluster, nextConfigNumber, { name, created: createdAt })) === 'exists')
     return;
   warn?.(
-    `configuration ${Number(relistedNewestNumber)} of cluster ${name} is damaged and was rewritten as configuration ${nextConfigNumber}` +
-      (previousDefinition === undefined || Object.keys(carriedDefinition).length === 0
-        ? ''
-        : `, with the definition from configuration ${previousDefinition.number}; later changes to the definition are lost`),
+    `configuration ${Number(relistedNewestNumber)} of cluster ${name} is damaged and was rewritten as configuration ${nextConfigNumber}. If it held a definition, register the cluster again`,
   );
 }
 
-function definitionToCarryOver(
-  previousDefinition: StoredDefinition | undefined,
-): Pick<ConfigObject, 'definition' | 'removed' | 'lastDefinition'> {
-  if (previousDefinition?.removed === true)
-    return { removed: true, lastDefinition: previousDefinition.lastDefinition };
-  return previousDefinition?.definition === undefined ? {} : { definition: previousDefinition.definition };
+/**
+ * Describes the corrupt configurations that are newer than the definition in effect. Each may have held a later definition.
+ *
+ * @param definition the result of {@link readClusterDefinition}
+ * @throws StorageError
+ */
+export async function describeCorruptDefinition(
+  cluster: Cluster,
+  definition: StoredDefinition | undefined,
+): Promise<string | undefined> {
+  const ids = definition?.unreadable.map(toConfigId) ?? (await listClusterConfigNumbers(cluster)).reverse();
+  for (const id of ids)
+    if (await isClusterConfigObjectCorrupt(cluster, id))
+      return `configuration ${Number(id)} is corrupt, so ${
+        definition?.definition === undefined
+          ? 'the services do not back the cluster up'
+          : `the older definition in configuration ${definition.number} applies`
+      }`;
+  return undefined;
+}
+
+function toConfigId(number: number): string {
+  return String(number).padStart(8, '0');
 }
 
 /**
@@ -499,6 +505,8 @@ export async function readRetirementTime(
   if (listed !== undefined && +listed.modified + 3_600_000 < Date.parse(newestSnapshotTime)) return undefined;
   const definition = await readClusterDefinition(cluster);
   if (definition?.removed !== true || definition.created < newestSnapshotTime) return undefined;
+  // An unreadable newer configuration may have registered the cluster again.
+  if (definition.unreadable.length > 0) return undefined;
   const canVerify = hasHadPolicy && cluster.ring.clusterOnly === undefined;
   return !canVerify || hasValidRetirementMac(cluster, definition) ? definition.created : undefined;
 }

@@ -8,6 +8,7 @@ import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { type Cluster, clusterByName, listClusterObjects } from './cluster-folder.ts';
 import {
+  describeCorruptDefinition,
   ensureClusterConfigObject,
   listClusters,
   MAX_DEFINITION_BYTES,
@@ -90,26 +91,32 @@ describe('the definition of a cluster', () => {
     expect((await listClusters(test.store, test.ring)).map(({ name }) => name)).toEqual(['prod']);
   });
 
-  it('is carried over when a backup rewrites a damaged configuration', async () => {
+  it('is still reported as corrupt after a backup has rewritten the name', async () => {
     await write({ a: 1 });
     await write({ a: 2 });
     await corrupt(2);
-    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 1, unreadable: [2] });
     expect(await ensure()).toEqual([
-      expect.stringMatching(
-        /configuration 2 .* rewritten as configuration 3, with the definition from configuration 1/,
-      ),
+      expect.stringMatching(/configuration 2 .* rewritten as configuration 3/),
     ]);
-    expect(await readClusterDefinition(cluster)).toMatchObject({
-      number: 3,
-      definition: { a: 1 },
-      unreadable: [],
-    });
-    await remove();
-    await putClusterConfigObject(cluster, 5, { name: 'prod', created: now.toISOString() });
-    await corrupt(5);
+    expect(await ensure()).toEqual([]);
+    const definition = await readClusterDefinition(cluster);
+    expect(definition).toMatchObject({ number: 1, definition: { a: 1 }, unreadable: [2] });
+    expect(await describeCorruptDefinition(cluster, definition)).toContain('configuration 2 is corrupt');
+  });
+
+  it('is not reported as corrupt once a backup has rewritten the only configuration', async () => {
     await ensure();
-    expect(await readClusterDefinition(cluster)).toMatchObject({ number: 6, removed: true });
+    await corrupt(1);
+    expect(await describeCorruptDefinition(cluster, undefined)).toContain('configuration 1 is corrupt');
+    await ensure();
+    expect(await describeCorruptDefinition(cluster, await readClusterDefinition(cluster))).toBeUndefined();
+  });
+
+  it('does not retire a cluster if a corrupt configuration follows the removal', async () => {
+    await remove();
+    await write({ a: 1 });
+    await corrupt(2);
+    expect(await readRetirementTime(cluster, true)).toBeUndefined();
   });
 
   it('is not changed by a backup that works from an outdated listing', async () => {
@@ -127,6 +134,7 @@ describe('the definition of a cluster', () => {
     const rotated = clusterByName(test.store, createOwnerRing(addEpoch(test.bundle)), 'prod');
     await writeClusterDefinition(rotated, 'prod', { definition: { a: 2 } }, now);
     expect(await readClusterDefinition(cluster)).toMatchObject({ definition: { a: 1 }, unreadable: [2] });
+    expect(await describeCorruptDefinition(cluster, await readClusterDefinition(cluster))).toBeUndefined();
     expect(await readClusterDefinition(rotated)).toMatchObject({ definition: { a: 2 }, unreadable: [] });
   });
 

@@ -19,8 +19,7 @@ export async function readExpiryStart(
   const retiredAt = await readRetirementTime(cluster, true, newestId && parseIdTime(newestId).toISOString());
   if (retiredAt === undefined) return undefined;
   const definition = await readClusterDefinition(cluster);
-  // An unreadable newer configuration may have registered the cluster again.
-  if (definition?.created !== retiredAt || definition.unreadable.length > 0) return undefined;
+  if (definition?.created !== retiredAt) return undefined;
   const object = await cluster.store.storage.stat(clusterConfigObjectName(cluster.id, definition.number));
   if (object === undefined) return undefined;
   const times = { statedAt: new Date(retiredAt), arrivedAt: object.modified };

@@ -98,10 +98,8 @@ describe('a cluster name that does not match its folder', () => {
     await putConfigWithDefinition(stolen(), 2, 'prod');
     const warnings: string[] = [];
     await ensureClusterConfigObject(mine, 'mine', ['00000002'], now, (sentence) => warnings.push(sentence));
-    expect(await readClusterConfigObject(mine, '00000003')).toMatchObject({
-      name: 'mine',
-      definition: { of: 'mine' },
-    });
+    expect(await readClusterConfigObject(mine, '00000003')).toMatchObject({ name: 'mine' });
+    expect(await readClusterDefinition(mine)).toMatchObject({ definition: { of: 'mine' } });
     expect(warnings).toEqual([
       expect.stringMatching(/configuration 2 of cluster mine .* rewritten as configuration 3/),
     ]);
