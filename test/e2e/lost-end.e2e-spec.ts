@@ -47,6 +47,24 @@ async function expectRefusalOfLatest(place: string, olderValue: string): Promise
   });
 }
 
+it('a segment in the middle of a change log is missed by a copy with a key, until it is restored', async () => {
+  cpSync(RELEASED, folder, { recursive: true });
+  chmodSync(key, 0o600);
+  cluster = 'lost-segment';
+  const { middleSegment } = JSON.parse(readFileSync(path.join(folder, 'expected.json'), 'utf8')) as {
+    middleSegment: string;
+  };
+  const intact = await copyTo('intact', '--key-file', key);
+  expect(intact.code).toBe(0);
+  rmSync(path.join(store, middleSegment));
+  const loss = { code: 5, stderr: containing('lost-segment: the source has lost revision') };
+  expect(await copyTo('copy', '--key-file', key)).toMatchObject(loss);
+  expect(await copyTo('copy', '--key-file', key, '--dry-run')).toMatchObject(loss);
+
+  expect(await run('repair', '--from', intact.place, '--yes')).toMatchObject({ code: 0 });
+  expect(await copyTo('copy', '--key-file', key)).toMatchObject({ code: 0 });
+});
+
 describe('the last segment of a change log', () => {
   let segment: string;
   beforeEach(() => {

@@ -10,6 +10,7 @@ export const copy: Action<typeof copyOptions> = async (invocation) => {
   const { options, report } = invocation;
   const { outcome, skipped, losses, from, to } = await copyStores(invocation, {
     minReadBackBytes: MIN_READ_BACK_BYTES,
+    searchesChangeLog: true,
   });
   if (typeof outcome === 'number') return outcome;
   const document = toOutcomeDocument(outcome, { from, to, dryRun: options.dryRun === true });

@@ -2,6 +2,8 @@ import { describeError } from '@etcd-kloset/errors';
 import {
   type Cluster,
   clusterById,
+  formatRevisionSpan,
+  ignoreObjectError,
   listClusterIds,
   resolveClusterFolder,
   type KeyRing,
@@ -10,6 +12,7 @@ import {
   mapReadableClusters,
   listIds,
   markerName,
+  readChangeLogLosses,
   type Store,
 } from '@etcd-kloset/kloset';
 import { copyLosses, haveSameKeys, readCopyNeeds } from '@etcd-kloset/replication';
@@ -34,6 +37,8 @@ import { readRetentionVariables } from '../store/policy-overrides.ts';
 type CopyInvocation = Invocation<typeof copyOptions>;
 
 interface CopyExtras extends Partial<Pick<CopyWork, 'minReadBackBytes'>> {
+  /** Whether to search the source's whole change log for holes, which needs a key. The units leave that to their check. */
+  readonly searchesChangeLog?: boolean;
   /** Called with each cluster's copy while the destination is still open. It needs a key. */
   readonly afterCopy?: (copy: Cluster) => Promise<void>;
 }
@@ -47,7 +52,7 @@ interface CopyExtras extends Partial<Pick<CopyWork, 'minReadBackBytes'>> {
  */
 export async function copyStores(
   invocation: CopyInvocation,
-  { minReadBackBytes = 0, afterCopy }: CopyExtras,
+  { minReadBackBytes = 0, searchesChangeLog = false, afterCopy }: CopyExtras,
 ): Promise<{
   outcome: CopyOutcome | ExitCode;
   skipped: readonly string[];
@@ -114,6 +119,8 @@ export async function copyStores(
         : await copyWithReencryption(copyRequest, reencryptionKeyRings, options.spoolDir);
     if (typeof outcome !== 'number')
       losses.push(...(await passOnLosses(copyRequest, outcome, ring, targetIds)));
+    if (typeof outcome !== 'number' && searchesChangeLog && ring !== undefined)
+      losses.push(...(await describeChangeLogLosses(copyRequest, ring)));
     if (targetRing !== undefined && !dryRun)
       for (const id of targetIds) await afterCopy?.(clusterById(target, targetRing, id));
     return { outcome, from: source.storage.url, to: target.storage.url };
@@ -151,6 +158,24 @@ async function passOnLosses(
     losses.push(...sentences.map((sentence) => `${clusterNamesById.get(id) ?? id}: ${sentence}`));
   }
   return losses;
+}
+
+/** A missing segment is in no listing, so the copy itself cannot notice it. */
+async function describeChangeLogLosses(
+  { from, chosenSnapshots, clusterNamesById, signal }: CopyWork,
+  ring: KeyRing,
+): Promise<string[]> {
+  const sentences: string[] = [];
+  for (const { cluster: id } of chosenSnapshots) {
+    if ((ring.clusterOnly?.id ?? id) !== id) continue;
+    // The copy has already reported an object that it cannot read.
+    const holes = await ignoreObjectError(readChangeLogLosses(clusterById(from, ring, id), signal), signal);
+    for (const hole of holes ?? [])
+      sentences.push(
+        `${clusterNamesById.get(id) ?? id}: the source has lost ${formatRevisionSpan(hole)} of its change log. Run \`etcd-kloset check\` on the source`,
+      );
+  }
+  return sentences;
 }
 
 function buildThawRequest(

@@ -1,11 +1,11 @@
 /* Repairs the holes of a change log from another store, and records those that no store can fill. */
 import { type RevisionSpan } from '../change-log/change-log-holes.ts';
 import { buildMergedObject } from '../change-log/joined-segments.ts';
-import { findChangeLogLosses, type LossAnchor } from '../change-log/lost-ends.ts';
+import { type LossAnchor } from '../change-log/lost-ends.ts';
+import { readChangeLogLosses } from '../change-log/read-change-log-losses.ts';
 import { NO_ROWS, putSegment, SEGMENT_BYTES, splitSegmentObject } from '../change-log/segment.ts';
 import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
-import { readLastCheckReport } from '../check/check-reports.ts';
-import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
+import { type Cluster } from '../cluster/cluster-folder.ts';
 import { TRAILER_BYTES } from '../crypto/digests.ts';
 import {
   changeLogObjectName,
@@ -16,7 +16,6 @@ import {
 } from '../format/object-names.ts';
 import { isChangeLogObjectRevoked } from '../keys/late-writes-with-retired-keys.ts';
 import { decodeHeader } from '../objects/header.ts';
-import { listSnapshots } from '../snapshots/snapshots.ts';
 import { putObject } from '../store/read-object.ts';
 import { type Store } from '../store/store.ts';
 import { findIntactCopy } from './intact-copy.ts';
@@ -36,20 +35,7 @@ export async function planHoleRepairs(
   hasOtherSteps: boolean,
 ): Promise<{ steps: RepairStep[]; losses: RecordedLoss[] }> {
   if (hasOtherSteps) return { steps: [], losses: [] };
-  const { markers } = await listClusterObjects(cluster, signal);
-  const { extents = [] } = (await readLastCheckReport(cluster, markers.report)) ?? {};
-  const segments = await readSegmentOutlines(cluster, new Date(0), signal);
-  if (segments.length + extents.length === 0) return { steps: [], losses: [] };
-  const snapshots = [
-    ...(await listSnapshots([cluster])).snapshots,
-    ...(await listSnapshots([cluster], 'forgotten')).snapshots,
-  ];
-  const holes = await findChangeLogLosses(
-    cluster,
-    segments,
-    snapshots.map(({ summary }) => summary),
-    extents,
-  );
+  const holes = await readChangeLogLosses(cluster, signal);
   const otherStoreCluster = otherStore && { ...cluster, store: { ...otherStore, cache: undefined } };
   const otherStoreSegments =
     otherStoreCluster && holes.length > 0
