@@ -150,8 +150,12 @@ await describeWith(requireEtcd(), 'confirm', () => {
       await rebuilt.etcdctl(['put', '/other', 'data']);
       await backUp(rebuilt, 3);
       expect(await run(0, ['confirm', ...owner], 'yes')).toContain('take a backup');
-      await run(0, ['status', ...writer]);
+      expect(await run(1, ['status', ...writer])).toContain('has no backup since its confirmation');
+      const refusal = await run(1, ['restore', 'latest', ...owner, '--output', `${store}.early.db`]);
+      expect(refusal).toContain('latest works again after its next backup');
+      expect(findCommands(refusal).map(({ words }) => words[0])).toEqual(['restore']);
       await backUp(rebuilt);
+      await run(0, ['status', ...writer]);
     } finally {
       await rebuilt.stop();
     }

@@ -1,7 +1,6 @@
 export { type Intake, requireUsableSpool, StreamIntake } from './1-take/stream-intake.ts';
 export { type Verdict } from './3-prove/compare-hashes.ts';
 export { type ChunkSink, createLocalSink, buildEncryptionTarget } from './4-store/chunk-sink.ts';
-export { isNewClusterConfirmed } from './4-store/ambiguous-cluster-name.ts';
 export { type SnapshotDraft } from './4-store/snapshot-draft.ts';
 export { commitDraft } from './5-commit/commit-draft.ts';
 export { confirmExistingSnapshot, requireRecordAndObjectsStored } from './5-commit/commit.ts';

@@ -3,6 +3,7 @@ import {
   createEmptyLiveRowTrackers,
   ignoreObjectError,
   findSnapshot,
+  isNewClusterConfirmed,
   type KeyRing,
   KlosetStoreError,
   iterateLiveRows,
@@ -72,6 +73,9 @@ export async function requireUnambiguousLatest({
       },
     );
   }
+  const confirmedAdvice = (await isNewClusterConfirmed(cluster, lastUnambiguousId))
+    ? `${summary.cluster} has been confirmed as a new cluster, so latest works again after its next backup. To use its data now, name snapshot ${id}.`
+    : undefined;
   const etcdDataLossFinding = await findDataLoss(cluster, summary);
   if (etcdDataLossFinding !== undefined) {
     const { lastWrite } = etcdDataLossFinding;
@@ -79,7 +83,7 @@ export async function requireUnambiguousLatest({
       'snapshot.ambiguous',
       `${etcdDataLossFinding.message}. Snapshot ${id} was taken after the loss`,
       {
-        advice: `If ${summary.cluster} was rebuilt on purpose, run \`etcd-kloset confirm\`, and take a backup. To use the last write before the loss, name snapshot ${lastWrite.snapshot} with the time "now".`,
+        advice: `${confirmedAdvice ?? `If ${summary.cluster} was rebuilt on purpose, run \`etcd-kloset confirm\`, and take a backup.`} To use the last write before the loss, name snapshot ${lastWrite.snapshot} with the time "now".`,
         context: {
           snapshot: id,
           insteadOf: lastUnambiguousId,
@@ -123,8 +127,9 @@ export async function requireUnambiguousLatest({
       : `${summary.cluster} may refer to two clusters, or etcd may have lost its data: the latest snapshot is ${describeSnapshotOrigin(summary)}, and it does not continue ${otherSnapshotDescription}`;
   throw new KlosetStoreError('snapshot.ambiguous', message, {
     advice:
-      `Name the snapshot that you mean: ${suggestedSnapshotIds.join(' or ')}. If ${summary.cluster} was rebuilt, run \`etcd-kloset confirm\`, and take a backup; ` +
-      'if another cluster was backed up by mistake, give that one a name of its own.',
+      `Name the snapshot that you mean: ${suggestedSnapshotIds.join(' or ')}. ` +
+      (confirmedAdvice ??
+        `If ${summary.cluster} was rebuilt, run \`etcd-kloset confirm\`, and take a backup; if another cluster was backed up by mistake, give that one a name of its own.`),
     context: {
       snapshot: id,
       insteadOf: lastUnambiguousId,

@@ -638,6 +638,7 @@ export { type DecideLocks } from './locks/plan-cluster-locks.ts';
 export { readSnapshotHistory, type SnapshotHistory } from './snapshots/snapshot-history.ts';
 export {
   buildNewClusterIncidentId,
+  isNewClusterConfirmed,
   type Confirmation,
   CONFIRMATION_ENTRY,
   confirmIncidents,

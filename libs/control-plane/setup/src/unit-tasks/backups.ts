@@ -1,6 +1,12 @@
 /* Takes the scheduled and the requested backups of a host. */
-import { readAttachedFiles, isNewClusterConfirmed } from '@etcd-kloset/backup';
-import { type Cluster, listHostFileParts, judgeBackup, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { readAttachedFiles } from '@etcd-kloset/backup';
+import {
+  type Cluster,
+  isNewClusterConfirmed,
+  listHostFileParts,
+  judgeBackup,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import {
   answerBackupRequest,
   type BackupRequest,

@@ -13,9 +13,6 @@ import {
   readSummary,
   type SnapshotSummary,
   readRejectedSnapshotIds,
-  readConfirmations,
-  listJournalForPolicy,
-  buildNewClusterIncidentId,
 } from '@etcd-kloset/kloset';
 import { type Observer } from '@etcd-kloset/snapshot-io';
 import { readFirstReadableParent, type ReadParent } from './parent-snapshot.ts';
@@ -272,18 +269,6 @@ export async function skipRejectedCluster(
   return findLastUnambiguousSnapshotId(cluster, newSnapshot, rightful, {
     listing: { ...listing, snapshots },
   });
-}
-
-/** Whether an operator has confirmed that the name belongs to another cluster than it did at this snapshot. */
-export async function isNewClusterConfirmed(cluster: Cluster, snapshot: string): Promise<boolean> {
-  const confirmations = await readConfirmations(cluster, await listJournalForPolicy(cluster));
-  const id = buildNewClusterIncidentId(snapshot);
-  // After the owner's reversal, the confirmation that it has reversed no longer counts.
-  const lastReversal = confirmations.findLastIndex(
-    ({ signer, incidents, rejected }) =>
-      signer === 'owner' && rejected !== undefined && incidents.includes(id),
-  );
-  return confirmations.slice(lastReversal + 1).some(({ incidents }) => incidents.includes(id));
 }
 
 /** @param unambiguousId the snapshot that `lastUnambiguousId` names */

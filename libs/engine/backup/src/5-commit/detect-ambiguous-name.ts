@@ -1,11 +1,10 @@
 import { hasRevisionBumpAfter, type HistoryEnd, type TimelineLink } from '@etcd-kloset/change-log';
-import { type SnapshotSummary } from '@etcd-kloset/kloset';
+import { isNewClusterConfirmed, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { findRecordedRestore } from '../4-store/recorded-restores.ts';
 import {
   findAmbiguityWithConcurrentBackup,
   findConcurrentFirstBackup,
   findLastUnambiguousSnapshotId,
-  isNewClusterConfirmed,
   skipRejectedCluster,
 } from '../4-store/ambiguous-cluster-name.ts';
 import { hasSameKubernetesUid, type Newcomer } from '../4-store/cluster-identity.ts';

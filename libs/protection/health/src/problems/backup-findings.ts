@@ -76,7 +76,7 @@ export function buildRevokedKeyFinding(snapshotIds: readonly string[]): Finding 
 }
 
 function* findRpoProblems(
-  { policy: { rpoMs, hasDefaultRpo, warnAgeMs, inheritedSnapshot } }: ClusterEvidence,
+  { policy: { rpoMs, hasDefaultRpo, warnAgeMs, inheritedSnapshot }, acknowledged }: ClusterEvidence,
   { latest, restorable }: BackupEvidence,
   now: Date,
 ): Generator<Finding> {
@@ -102,6 +102,13 @@ function* findRpoProblems(
     yield {
       code: 'backup.predates-cluster',
       cause: `${backupDescription} was taken before this cluster was registered, and may belong to another cluster of the same name.`,
+      remedy: 'Take a backup.',
+      action,
+    };
+  else if (latest !== undefined && isConfirmedAsNew(latest, acknowledged))
+    yield {
+      code: 'backup.predates-cluster',
+      cause: `${backupDescription} is of the earlier cluster with this name. The new cluster has no backup since its confirmation, so \`latest\` is refused.`,
       remedy: 'Take a backup.',
       action,
     };
@@ -133,6 +140,15 @@ function* findRpoProblems(
   }
 }
 
+function isConfirmedAsNew(
+  { lastUnambiguousId }: SnapshotEvidence,
+  acknowledged: readonly string[] = [],
+): boolean {
+  return (
+    lastUnambiguousId !== undefined && acknowledged.includes(buildNewClusterIncidentId(lastUnambiguousId))
+  );
+}
+
 function* findEtcdProblems(
   latest: SnapshotEvidence,
   { dataLoss }: BackupEvidence,
@@ -140,7 +156,7 @@ function* findEtcdProblems(
 ): Generator<Finding> {
   const { id, time, lastUnambiguousId, alarms, database } = latest;
   const incident = buildNewClusterIncidentId(lastUnambiguousId ?? id);
-  const isUnconfirmed = lastUnambiguousId === undefined || !acknowledged.includes(incident);
+  const isUnconfirmed = !isConfirmedAsNew(latest, acknowledged);
   if (dataLoss !== undefined && isUnconfirmed)
     yield {
       code: 'etcd.data-lost',

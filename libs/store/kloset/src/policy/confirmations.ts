@@ -111,6 +111,18 @@ export async function readConfirmations(
   ];
 }
 
+/** Whether an operator has confirmed that the name belongs to another cluster than it did at this snapshot. */
+export async function isNewClusterConfirmed(cluster: Cluster, snapshot: string): Promise<boolean> {
+  const confirmations = await readConfirmations(cluster, await listJournalForPolicy(cluster));
+  const id = buildNewClusterIncidentId(snapshot);
+  // After the owner's reversal, the confirmation that it has reversed no longer counts.
+  const lastReversal = confirmations.findLastIndex(
+    ({ signer, incidents, rejected }) =>
+      signer === 'owner' && rejected !== undefined && incidents.includes(id),
+  );
+  return confirmations.slice(lastReversal + 1).some(({ incidents }) => incidents.includes(id));
+}
+
 /** The snapshots that another key had added, and that the owner has rejected with a reversal. @throws StorageError */
 export async function readRejectedSnapshotIds(cluster: Cluster): Promise<Set<string>> {
   const confirmations = await readConfirmations(cluster, await listJournalForPolicy(cluster));
