@@ -60,6 +60,8 @@ export interface EtcdTls {
   readonly caFile?: string;
   readonly certFile?: string;
   readonly keyFile?: string;
+  /** Is called before the files are read, and throws if they must not be used any more. */
+  readonly verifyFiles?: () => Promise<unknown>;
   /** PEM text, as an alternative to the corresponding file. */
   readonly ca?: string;
   readonly cert?: string;

@@ -31,6 +31,7 @@ async function buildSecureContext(settings: EtcdTls): Promise<SecureContext> {
       { advice: 'Give --cert and --key together.' },
     );
   }
+  await settings.verifyFiles?.();
   const [ca, cert, key] = await Promise.all([
     caFile === undefined ? settings.ca : readPem(caFile, 'CERTIFICATE'),
     certFile === undefined ? settings.cert : readPem(certFile, 'CERTIFICATE'),
@@ -44,10 +45,11 @@ async function buildSecureContext(settings: EtcdTls): Promise<SecureContext> {
 }
 
 /** When the client certificate expires, or undefined if there is none that can be read. */
-export async function readClientCertificateExpiry({ certFile, cert }: EtcdTls = {}): Promise<
+export async function readClientCertificateExpiry({ certFile, cert, verifyFiles }: EtcdTls = {}): Promise<
   Date | undefined
 > {
   try {
+    await verifyFiles?.();
     const pem = certFile === undefined ? cert : await readPem(certFile, 'CERTIFICATE');
     return pem === undefined ? undefined : new X509Certificate(pem).validToDate;
   } catch {

@@ -1,6 +1,7 @@
 import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { connectEtcd } from '@etcd-kloset/etcd';
 import { type ClusterDefinition } from '../config/cluster-definition.ts';
 import { resolveAttachments, resolveConnection } from './resolve-connection.ts';
 
@@ -120,6 +121,22 @@ describe('the connection of a cluster that was registered', () => {
     await expect(resolveConnection(outside, secrets)).rejects.toMatchObject({
       code: 'secret.outside-folder',
     });
+  });
+
+  it('is not read through a link that leads out only after the connection was resolved', async () => {
+    const file = path.join(secrets, 'prod/changing');
+    await symlink('password', file);
+    const { tls: files } = await resolveConnection(
+      { ...definition({ tls: tls({ caFile: 'prod/changing' }) }), secretsFolder: 'prod' },
+      secrets,
+    );
+    await rm(file);
+    await symlink(path.join(folder, 'outside'), file);
+    const connect = async (): Promise<void> => {
+      const client = await connectEtcd({ endpoints: ['https://127.0.0.1:1'], tls: files });
+      client.close();
+    };
+    await expect(connect()).rejects.toMatchObject({ code: 'secret.outside-folder' });
   });
 
   it('takes nothing from the environment', async () => {

@@ -60,13 +60,22 @@ export async function resolveConnection(
   const { password: _, apiServerCa, apiServerToken, ...storedTlsPems } = options.credentials ?? {};
   const resolveSecretPath = async (file: string): Promise<string> =>
     origin === 'configuration' ? file : resolveFileInSecretsFolder(secretsFolder, file, definition);
+  const loadTls = async (files: NonNullable<typeof tls>): Promise<EtcdTls> => {
+    const resolveFiles = (): Promise<EtcdTls> => resolveTls(files, resolveSecretPath);
+    // The client reads the files again for every connection, and a link can have been changed by then.
+    return {
+      ...(await resolveFiles()),
+      ...storedTlsPems,
+      ...(origin !== 'configuration' && { verifyFiles: resolveFiles }),
+    };
+  };
   return {
     endpoints,
     onlyEndpoints,
     allowedEndpoints,
     portForward: portForward && { ...portForward, ca: apiServerCa, token: apiServerToken },
     revisionLimit: REVISION_LIMIT,
-    tls: tls === undefined ? undefined : { ...(await resolveTls(tls, resolveSecretPath)), ...storedTlsPems },
+    tls: tls === undefined ? undefined : await loadTls(tls),
     auth: auth === undefined ? undefined : await resolveAuth(definition, auth, resolveSecretPath, options),
   };
 }
