@@ -1,4 +1,4 @@
-import { KlosetError } from '@etcd-kloset/errors';
+import { KlosetError, UsageError } from '@etcd-kloset/errors';
 
 type CliErrorCode =
   /** etcd rejects the credentials with which a RestoreRun would verify the restored cluster. */
@@ -95,4 +95,27 @@ export class RefusalWithOffer extends CliError {
     super(...details);
     this.offer = offer;
   }
+}
+
+const MAX_OFFERED_CLUSTERS = 10;
+
+/** A refusal that `--cluster` lifts. The failure ends with the user's own command line for each of the first clusters. */
+export class ClusterNotNamedError extends UsageError {
+  readonly clusters: readonly string[];
+
+  constructor(message: string, clusters: readonly string[]) {
+    super(
+      message,
+      `Nothing was changed. Name the cluster that you mean with --cluster${clusters.length === 0 ? '.' : ':'}`,
+    );
+    this.clusters = clusters.slice(0, MAX_OFFERED_CLUSTERS);
+  }
+}
+
+/** Returns the same failure with advice that only the command line can give. */
+export function withAdvice(
+  { code, message, retryable, context, cause }: KlosetError,
+  advice: string,
+): KlosetError {
+  return new KlosetError(code, message, { advice, retryable, context, cause });
 }

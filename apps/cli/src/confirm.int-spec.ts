@@ -149,7 +149,10 @@ await describeWith(requireEtcd(), 'confirm', () => {
     try {
       await rebuilt.etcdctl(['put', '/other', 'data']);
       await backUp(rebuilt, 3);
-      expect(await run(0, ['confirm', ...owner], 'yes')).toContain('take a backup');
+      const { words } = findCommands(await run(1, ['status', ...owner])).find(
+        (each) => each.words[0] === 'confirm',
+      )!;
+      expect(await run(0, words, 'yes')).toContain('take a backup');
       expect(await run(1, ['status', ...writer])).toContain('has no backup since its confirmation');
       const refusal = await run(1, ['restore', 'latest', ...owner, '--output', `${store}.early.db`]);
       expect(refusal).toContain('latest works again after its next backup');

@@ -4,7 +4,7 @@ import {
   formatShellCommand,
   type NamedPoint,
 } from '@etcd-kloset/errors';
-import { RefusalWithOffer } from './cli-error.ts';
+import { ClusterNotNamedError, RefusalWithOffer } from './cli-error.ts';
 import { type CommandDefinition } from './commands/command.ts';
 import { toFlagName } from './options/option.ts';
 import { copyCommandLineOptionsExcept } from './options/typed-options.ts';
@@ -25,18 +25,23 @@ export function formatOfferedCommand(
     const { option, value } = error.offer;
     return formatCommand(definition, words, positional, [toFlagName(option), value], [option]);
   }
+  if (error instanceof ClusterNotNamedError && error.clusters.length > 0)
+    return error.clusters
+      .map((cluster) => formatCommand(definition, words, positional, ['--cluster', cluster], ['cluster']))
+      .join('\n');
   const commands = [findOfferedPoint(error), findLaterOfferedPoint(error)].flatMap(
     (point) => (point && formatCommandForPoint(point, definition, positional, words)) ?? [],
   );
   return commands.length === 0 ? undefined : commands.join('\n');
 }
 
-function formatCommand(
-  { name, options }: CommandDefinition,
+/** Formats an indented command line, with those of the user's options that the command also has. */
+export function formatCommand(
+  { name, options }: Pick<CommandDefinition, 'name' | 'options'>,
   words: readonly string[],
   args: readonly string[],
-  flags: readonly string[],
-  replaced: readonly string[],
+  flags: readonly string[] = [],
+  replaced: readonly string[] = [],
 ): string {
   const allFlags = [...flags, ...copyCommandLineOptionsExcept(options, words, replaced)];
   const hasDash = args.some((each) => each.startsWith('-'));

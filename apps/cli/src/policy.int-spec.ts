@@ -124,6 +124,30 @@ await describeWith(requireEtcd(), "a store with the owner's policy", () => {
     },
   );
 
+  it('prints the command that names the cluster', async () => {
+    const refusal = await run(2, 'forget', '--keep-last', '1', '--prune', '--yes', ...owner);
+    expect(await run(0, ...findCommands(refusal).at(-1)!.words)).toContain(`${oldestId} is forgotten`);
+  });
+
+  it('prints the command that unpins a snapshot', async () => {
+    const forget = ['forget', oldestId, '--prune', ...owner, ...CONSENT];
+    await run(0, 'pin', oldestId, ...owner);
+    await run(0, ...findCommands(await run(1, ...forget)).at(-1)!.words);
+    await run(0, ...forget);
+  });
+
+  it('prints the backup that a second cluster needs before its policy', async () => {
+    const setPolicy = ['policy', 'set', ...owner, '--keep-last', '5', '--yes'];
+    const { words } = findCommands(await run(1, ...setPolicy, '--cluster', 'staging')).at(-1)!;
+    const etcd = await EtcdCluster.start();
+    try {
+      await run(0, ...words, '--endpoints', etcd.endpoints[0]!);
+    } finally {
+      await etcd.stop();
+    }
+    expect(await run(0, ...findCommands(await run(2, ...setPolicy)).at(-1)!.words)).toContain('staging');
+  });
+
   it('asks for nothing if the rules keep what the policy keeps', async () => {
     expect(await run(0, 'forget', '--keep-last', '2', '--prune', ...owner)).toContain('forgot 0');
   });

@@ -153,6 +153,21 @@ await describeWith(Promise.all([requireEtcd('3.5'), requireRedis()]), 'a backup'
     },
   );
 
+  it('that follows a data loss leads to commands that work with the same API key file', async () => {
+    const keyFile = path.join(folder, 'api.key');
+    writeFileSync(keyFile, system.apiKey, { mode: 0o600 });
+    const findWords = (output: string, name: string): string[] =>
+      new RegExp(`^ +etcd-kloset (${name} .*)$`, 'm').exec(output)![1]!.split(' ');
+    const access = ['--api', system.apiUrl, '--cluster', 'single', '--api-key-file', keyFile];
+    const backup = await runCommand(['backup', ...access]);
+    const status = await runCommand(findWords(backup.stderr, 'status'));
+    for (const { stderr } of [backup, status])
+      expect(await runCommand([...findWords(stderr, 'confirm'), '--dry-run'])).toMatchObject({
+        code: 0,
+        stdout: expect.stringContaining('new-cluster/') as string,
+      });
+  });
+
   it("has the majority's data if the member that was read first is corrupt", async () => {
     expect((await runCommand(['get', 'latest', KEY, ...asOwner('outvoted')])).stdout).toContain(VALUE);
   });

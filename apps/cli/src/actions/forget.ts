@@ -1,4 +1,4 @@
-import { suggestCommand } from '@etcd-kloset/errors';
+import { suggestCommand, isKlosetError } from '@etcd-kloset/errors';
 import {
   withMarkersBufferedIfFull,
   withSharedChangeLogReads,
@@ -26,9 +26,9 @@ import {
   type Incident,
   type LostPeriod,
 } from '@etcd-kloset/retention';
-import { CliError } from '../cli-error.ts';
+import { CliError, withAdvice } from '../cli-error.ts';
 import { type Action, type ExitCode, type Invocation } from '../commands/command.ts';
-import { forgetOptions, retentionOptions } from '../commands/forget.ts';
+import { forgetOptions, retentionOptions, pinOptions } from '../commands/forget.ts';
 import { type Options } from '../options/option.ts';
 import { copyCommandLineOptionsExcept } from '../options/typed-options.ts';
 import { formatTime, formatCountWithNoun } from '../output/format.ts';
@@ -51,6 +51,7 @@ import { type PruneResult, runPrune } from './prune.ts';
 import { formatLabels } from './snapshots.ts';
 import { parseRetentionRules } from '../store/retention-rules.ts';
 import { toPolicyOverrides } from '../store/policy-overrides.ts';
+import { formatCommand } from '../offered-command.ts';
 
 type ForgetInvocation = Invocation<typeof forgetOptions>;
 
@@ -122,14 +123,20 @@ async function findNamedSnapshots(
 
 /** Validates all snapshots first, so that all are forgotten or none. */
 async function previewForgetting(
-  { options, report }: ForgetInvocation,
+  { options, words, report }: ForgetInvocation,
   cluster: Cluster,
   ids: readonly string[],
 ): Promise<{ overrulings: Overruling[]; lostPeriods: readonly LostPeriod[] }> {
   const overruledIds: string[] = [];
   let isViolation = false;
   for (const id of ids) {
-    const effect = await requireForgettable(cluster, id);
+    const effect = await requireForgettable(cluster, id).catch((error: unknown) => {
+      if (!isKlosetError(error) || error.context['keepReason'] !== 'pinned') throw error;
+      throw withAdvice(
+        error,
+        `Unpin it first:\n${formatCommand({ name: 'pin', options: pinOptions }, words, [id], ['--undo'])}`,
+      );
+    });
     if (effect.overrulesPolicy) overruledIds.push(id);
     if (effect.isViolation && options.dryRun === true) warnAboutProtectedSnapshots([id], report);
     isViolation ||= effect.isViolation;

@@ -1,4 +1,4 @@
-import { formatFields } from '@etcd-kloset/errors';
+import { formatFields, isKlosetError } from '@etcd-kloset/errors';
 import {
   DEFAULT_POLICY,
   describePolicy,
@@ -34,6 +34,9 @@ import { findClusters, findOneCluster } from '../store/named-clusters.ts';
 import { withStore } from '../store/with-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { readPolicyVariables, toPolicyValues, readRetentionVariables } from '../store/policy-overrides.ts';
+import { withAdvice } from '../cli-error.ts';
+import { backupOptions } from '../commands/backup.ts';
+import { formatCommand } from '../offered-command.ts';
 
 export const showPolicy: Action<typeof policyShowOptions> = (invocation) =>
   withStore<ExitCode>(invocation, 'read', async (store, ring) => {
@@ -113,7 +116,14 @@ export const setPolicy: Action<typeof policySetOptions> = (invocation) =>
       ring.maintenancePrivateKey(ring.epoch);
       if (options.delegate === true && ring.role !== 'owner')
         throw new UsageError('--delegate needs the owner key.');
-      const { cluster, name } = await findOneCluster(store, ring, options.cluster);
+      const { cluster, name } = await findOneCluster(store, ring, options.cluster).catch((error: unknown) => {
+        if (!isKlosetError(error) || error.code !== 'store.no-such-cluster') throw error;
+        throw withAdvice(
+          error,
+          `${error.advice!} If the cluster is new, take its first backup, and then set its policy. Run this with the owner key or a writer key, and add the connection to etcd, such as --endpoints:\n` +
+            formatCommand({ name: 'backup', options: backupOptions }, invocation.words, []),
+        );
+      });
       const stored = await readPolicy(cluster, undefined, await listWitnessedPolicyIds(cluster));
       const base = (options.reset === true ? undefined : stored.policy) ?? DEFAULT_POLICY;
       const requested = applyOptions(

@@ -33,6 +33,12 @@ import { warnOfUnreadableSnapshots } from './report-unreadable.ts';
 import { toPolicyOverrides } from '../store/policy-overrides.ts';
 import { isApiAddress } from '../options/store-or-api.ts';
 
+/** The keys that the command line names. A printed command needs them too. */
+interface KeyFiles {
+  readonly apiKeyFile: string | undefined;
+  readonly keyFile: readonly string[] | undefined;
+}
+
 /** An unavailable store is a result of this command, so it does not wait for the store as long as a backup does. */
 const RETRY_TIMEOUT_MS = 20_000;
 
@@ -46,6 +52,10 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     );
   }
   const now = new Date();
+  const keyFiles: KeyFiles = {
+    apiKeyFile: invocation.sourceOf('apiKeyFile') === 'command line' ? options.apiKeyFile : undefined,
+    keyFile: invocation.sourceOf('keyFile') === 'command line' ? options.keyFile : undefined,
+  };
   const isForTerminal = (report.isTerminal || options.compact === true) && !report.json;
   // Nothing tells a person behind ssh from a script that parses the wide table, so the layout needs an option.
   if (
@@ -75,8 +85,8 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
         maxAgeSeconds: toSeconds(maxAge),
         maxDrillAgeSeconds: toSeconds(maxDrillAgeMs),
         maxBehindSeconds: toSeconds(maxLag),
-        problems: problemList.problems.map(toProblemDocument),
-        clusters: clusters.map((state) => toClusterDocument(state, now)),
+        problems: problemList.problems.map((problem) => toProblemDocument(problem, keyFiles)),
+        clusters: clusters.map((state) => toClusterDocument(state, now, keyFiles)),
       },
       () =>
         clusters.length === 0
@@ -121,7 +131,8 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
   );
   if (isForTerminal) {
     const isHealthy = printStatusAndCheckHealthy({ clusters, problemList });
-    const advise = (problem: Problem): string => unknownClusterAdvice ?? formatRemedyForTerminal(problem);
+    const advise = (problem: Problem): string =>
+      unknownClusterAdvice ?? formatRemedyForTerminal(problem, keyFiles);
     if (problemList.problems.length > 0)
       report.explain(`\n${formatProblemsForTerminal(problemList.problems, advise)}`);
     return isHealthy ? 0 : 1;
@@ -131,7 +142,9 @@ export const printStoreStatus: Action<typeof statusOptions> = async (invocation)
     // distract from fixing the root cause.
     if (problem.causedBy !== undefined && !isOngoingCriticalProblem(problem)) continue;
     const clusterNameLabel = problem.clusters.length === 1 ? `${problem.clusters[0]!}: ` : '';
-    report.warn(`${clusterNameLabel}${problem.cause} ${unknownClusterAdvice ?? formatRemedy(problem)}`);
+    report.warn(
+      `${clusterNameLabel}${problem.cause} ${unknownClusterAdvice ?? formatRemedy(problem, keyFiles)}`,
+    );
   }
   return printStatusAndCheckHealthy({ clusters, problemList }) ? 0 : 1;
 };
@@ -146,17 +159,16 @@ async function backsUpToStore(environment: Environment, store: string): Promise<
 }
 
 /** Says how the problem's action is carried out on the command line. */
-function formatActionHint({
-  action,
-  acknowledgement,
-  store,
-  clusters: [cluster],
-}: Problem): string | undefined {
+function formatActionHint(
+  { action, acknowledgement, store, clusters: [cluster] }: Problem,
+  { keyFile }: KeyFiles,
+): string | undefined {
   // The advice of a fleet already says who confirms.
   if (isApiAddress(store)) return undefined;
   const confirm = suggestCommand('confirm', acknowledgement === undefined ? [] : [acknowledgement], {
     store,
     cluster,
+    keyFile,
   });
   const hints: Partial<Record<ProblemAction, string>> = {
     'confirm-new-cluster': `Only if it is a new cluster, run \`${confirm}\`.`,
@@ -169,15 +181,15 @@ function formatActionHint({
   return action && hints[action];
 }
 
-function getCommandAccess({ store }: Problem): CommandAccess {
-  return isApiAddress(store) ? { store: undefined, isFleet: true, api: store } : { store };
+function getCommandAccess({ store }: Problem, { apiKeyFile }: KeyFiles): CommandAccess {
+  return isApiAddress(store) ? { store: undefined, isFleet: true, api: store, apiKeyFile } : { store };
 }
 
-function formatRemedy(problem: Problem): string {
-  const access = getCommandAccess(problem);
+function formatRemedy(problem: Problem, keyFiles: KeyFiles): string {
+  const access = getCommandAccess(problem, keyFiles);
   const advice = formatAdvice(problem, access);
   // The remedy of an overdue drill already names the commands.
-  const hint = problem.code === 'drill.overdue' ? undefined : formatActionHint(problem);
+  const hint = problem.code === 'drill.overdue' ? undefined : formatActionHint(problem, keyFiles);
   return [
     advice.remedy,
     advice.instructions ?? (hint && completeCommands(hint, problem, access)),
@@ -188,11 +200,11 @@ function formatRemedy(problem: Problem): string {
 }
 
 /** The restore comes before the hint, which is for the rarer case that the loss was intended. */
-function formatRemedyForTerminal(problem: Problem): string {
-  const advice = formatAdvice(problem, getCommandAccess(problem));
-  if (advice.command === undefined) return formatRemedy(problem);
+function formatRemedyForTerminal(problem: Problem, keyFiles: KeyFiles): string {
+  const advice = formatAdvice(problem, getCommandAccess(problem, keyFiles));
+  if (advice.command === undefined) return formatRemedy(problem, keyFiles);
   if (problem.deleted !== undefined) return `${problem.remedy}\n${advice.instructions!}`;
-  const hint = formatActionHint(problem);
+  const hint = formatActionHint(problem, keyFiles);
   return [
     problem.remedy,
     formatRecoveryInstructions(advice),
@@ -202,7 +214,7 @@ function formatRemedyForTerminal(problem: Problem): string {
     .join('\n');
 }
 
-function toProblemDocument(problem: Problem) {
+function toProblemDocument(problem: Problem, keyFiles: KeyFiles) {
   const { id, code, severity, clusters, since, cause, causedBy } = problem;
   return {
     id,
@@ -211,7 +223,7 @@ function toProblemDocument(problem: Problem) {
     clusters,
     since,
     cause,
-    remedy: formatRemedy(problem),
+    remedy: formatRemedy(problem, keyFiles),
     causedBy: causedBy ?? null,
   };
 }
@@ -236,10 +248,11 @@ function toClusterDocument(
     bytes,
   }: ClusterState,
   now: Date,
+  keyFiles: KeyFiles,
 ) {
   return {
     cluster,
-    health: toHealthDocument(health, formatRemedy),
+    health: toHealthDocument(health, (problem) => formatRemedy(problem, keyFiles)),
     state,
     late: health.warnings.some(({ code }) => code === 'backup.due'),
     ageSeconds: ageMs === undefined ? null : Math.round(ageMs / 1000),

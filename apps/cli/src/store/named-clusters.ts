@@ -6,8 +6,8 @@ import {
   selectClusters,
   type Store,
 } from '@etcd-kloset/kloset';
+import { ClusterNotNamedError } from '../cli-error.ts';
 import { formatCountWithNoun } from '../output/format.ts';
-import { UsageError } from '../usage-error.ts';
 
 interface NamedCluster {
   readonly cluster: Cluster;
@@ -31,8 +31,8 @@ export async function findOneCluster(
 ): Promise<NamedCluster> {
   const clusters = await findClusters(store, ring, name);
   if (clusters.length === 1) return clusters[0]!;
-  throw new UsageError(
+  throw new ClusterNotNamedError(
     `The store has ${formatCountWithNoun(clusters.length, 'cluster')}.`,
-    'Give --cluster NAME.',
+    clusters.map((each) => each.name),
   );
 }

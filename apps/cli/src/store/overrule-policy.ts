@@ -8,11 +8,11 @@ import {
   type Store,
 } from '@etcd-kloset/kloset';
 import { formatLostPeriods, type LostPeriod } from '@etcd-kloset/retention';
+import { ClusterNotNamedError } from '../cli-error.ts';
 import { type Invocation } from '../commands/command.ts';
 import { type pruneOptions } from '../commands/forget.ts';
 import { requireUserConfirmation } from '../output/confirmation.ts';
 import { formatCountWithNoun } from '../output/format.ts';
-import { UsageError } from '../usage-error.ts';
 import { findClusters } from './named-clusters.ts';
 
 type OverrulingInvocation = Pick<Invocation<typeof pruneOptions>, 'options' | 'report' | 'ask'>;
@@ -72,11 +72,12 @@ export async function requireConsentToOverrule(
   overrulings: readonly Overruling[],
 ): Promise<void> {
   if (overrulings.length === 0 || invocation.options.dryRun === true) return;
-  const names = formatNameList([...new Set(overrulings.map(({ cluster }) => cluster))]);
+  const clusters = [...new Set(overrulings.map(({ cluster }) => cluster))];
+  const names = formatNameList(clusters);
   if (invocation.options.cluster === undefined)
-    throw new UsageError(
+    throw new ClusterNotNamedError(
       `This would remove backups that the stored policy of ${names} keeps.`,
-      'Nothing was changed. Name the cluster that you mean with --cluster.',
+      clusters,
     );
   const plan = [
     `Plan for ${names}:`,

@@ -80,7 +80,7 @@ function requireNotAlwaysKept({ history, decisions }: ClusterState, snapshotId: 
         keepReason === 'pinned'
           ? 'Unpin it first with `etcd-kloset pin --undo`.'
           : 'Make another verified backup first.',
-      context: { snapshot: snapshotId },
+      context: { snapshot: snapshotId, keepReason },
     });
   }
 }

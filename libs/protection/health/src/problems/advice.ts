@@ -10,6 +10,8 @@ export interface CommandAccess {
   readonly isFleet?: boolean | undefined;
   /** The address of the API, if it serves the cluster's backups. */
   readonly api?: string | undefined;
+  /** The file with the reader's API key, if the reader has named one. */
+  readonly apiKeyFile?: string | undefined;
 }
 
 export interface Advice {
@@ -46,11 +48,11 @@ export function formatRecoveryInstructions({
 
 /** The options with which a command reads a cluster's backups. The key comes last, because the reader may replace it. */
 export function buildAccessOptions(
-  { store = 'STORE', isFleet, api }: CommandAccess,
+  { store = 'STORE', isFleet, api, apiKeyFile }: CommandAccess,
   cluster: string,
   options?: object,
-): Pick<CommandOptions['revert'], 'api' | 'store' | 'cluster' | 'keyFile'> {
-  if (api !== undefined) return { api, cluster, ...options };
+): Pick<CommandOptions['revert'], 'api' | 'apiKeyFile' | 'store' | 'cluster' | 'keyFile'> {
+  if (api !== undefined) return { api, cluster, ...options, ...(apiKeyFile !== undefined && { apiKeyFile }) };
   return { store, cluster, ...options, keyFile: isFleet === true ? OWNER_KEY_FILE : undefined };
 }
 
@@ -159,7 +161,7 @@ const QUOTED_COMMAND = new RegExp(`\`(etcd-kloset (?:${CLUSTER_COMMANDS.join('|'
 export function completeCommands(
   text: string,
   { clusters, acknowledgement }: Pick<Problem, 'clusters' | 'acknowledgement'>,
-  { store, isFleet, api }: CommandAccess,
+  { store, isFleet, api, apiKeyFile }: CommandAccess,
 ): string {
   const clusterOptions = clusters.length === 1 ? ['--cluster', clusters[0]!] : [];
   const platformCommands = new Set<string>();
@@ -168,7 +170,12 @@ export function completeCommands(
     const withOptions = (...options: string[]): string => `\`${command} ${formatShellCommand(options)}\``;
     // Any key can store an acknowledgement. The other commands need the store, and mostly the owner key.
     if (api !== undefined && acknowledgement !== undefined && command.startsWith('etcd-kloset confirm'))
-      return withOptions('--api', api, ...clusterOptions);
+      return withOptions(
+        '--api',
+        api,
+        ...clusterOptions,
+        ...(apiKeyFile === undefined ? [] : ['--api-key-file', apiKeyFile]),
+      );
     if (isFleet === true) platformCommands.add(command);
     const keyOptions = isFleet === true ? ['--key-file', OWNER_KEY_FILE] : [];
     return store === undefined ? quoted : withOptions('--store', store, ...clusterOptions, ...keyOptions);
