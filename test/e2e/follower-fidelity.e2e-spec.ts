@@ -82,7 +82,7 @@ await describeWith(requireEtcd('3.5'), 'continuous backup', (tools) => {
       await prod.etcd.etcdctl(words.split(' '));
     await waitForStatus(1);
     expect((await prod.run('status')).stderr).toContain('cannot back up changes of users');
-    await prod.stopFollower();
+    expect((await prod.stopFollower())?.stderr).toContain('changes of users and roles may be missing');
     follow(endpoint, { ETCD_KLOSET_USER: 'root', ETCD_KLOSET_PASSWORD: 'pw' });
     await waitForStatus(0);
   });

@@ -167,6 +167,8 @@ export class ClusterWatcher {
         backlog.recordReport(Number(revision), revisionReportAgeMs);
         pendingSegments.recordClusterRevision(Number(revision), clock.getStoreTimeMs() - revisionReportAgeMs);
       },
+      // Authentication may have been enabled since the watch began.
+      onUnreadableRevision: () => this.#userChangeSnapshots.snapshotIfUsersChanged(client, chain),
       onMemberChange: ({ name, id }, cause) =>
         this.#options.warn?.(`continuous backup has moved to the member ${name || id}: ${cause.message}`),
       beforeResume: async () => {

@@ -27,6 +27,8 @@ export interface WatchOptions {
    * has at most this revision.
    */
   readonly onClusterRevision?: ((revision: bigint, time: Date) => void) | undefined;
+  /** Called instead if that revision cannot be read. An open watch outlives its permissions, but new requests fail. */
+  readonly onUnreadableRevision?: (() => void) | undefined;
   /**
    * Called before the watch resumes after an interruption, once a member can be reached. If it throws, the error is
    * handled like a failure of the watch.
@@ -92,6 +94,7 @@ export async function* watchMember(
     signal,
     lagTimeoutMs = LAG_TIMEOUT_MS,
     onClusterRevision,
+    onUnreadableRevision,
   } = options;
   // Some etcd releases omit deletions at the compaction revision itself. Start one revision earlier, so that the watch
   // fails if `from` is the compaction revision.
@@ -114,7 +117,12 @@ export async function* watchMember(
       lagOrFreezeError ??= laggingError(endpoint, watchProgress.last, lagTimeoutMs);
       cancel();
     };
-    const lagOptions = { readClusterRevision, onClusterRevision, timeoutMs: lagTimeoutMs };
+    const lagOptions = {
+      readClusterRevision,
+      onClusterRevision,
+      onUnreadableRevision,
+      timeoutMs: lagTimeoutMs,
+    };
     waitUntilMemberLags(watchProgress, lagOptions, watchEndController.signal).then(
       cancelLaggingWatch,
       () => undefined,
@@ -272,7 +280,7 @@ class WatchProgress {
   }
 }
 
-interface LagCheck extends Pick<WatchOptions, 'onClusterRevision'> {
+interface LagCheck extends Pick<WatchOptions, 'onClusterRevision' | 'onUnreadableRevision'> {
   readonly readClusterRevision: () => Promise<bigint>;
   readonly timeoutMs: number;
 }
@@ -282,7 +290,7 @@ interface LagCheck extends Pick<WatchOptions, 'onClusterRevision'> {
  */
 async function waitUntilMemberLags(
   watchProgress: WatchProgress,
-  { readClusterRevision, onClusterRevision, timeoutMs }: LagCheck,
+  { readClusterRevision, onClusterRevision, onUnreadableRevision, timeoutMs }: LagCheck,
   signal: AbortSignal,
 ): Promise<void> {
   const reportDelayMs = Math.min(SETTLE_MS, timeoutMs);
@@ -292,7 +300,9 @@ async function waitUntilMemberLags(
     // Ignore failures: without a quorum, the member cancels the watch itself.
     const clusterRevision = await readClusterRevision().catch(() => 0n);
     await sleep(reportDelayMs, undefined, { signal });
-    if (clusterRevision >= lastReceivedRevision) onClusterRevision?.(clusterRevision, revisionRequestedAt);
+    if (clusterRevision === 0n) onUnreadableRevision?.();
+    else if (clusterRevision >= lastReceivedRevision)
+      onClusterRevision?.(clusterRevision, revisionRequestedAt);
     await sleep(timeoutMs - reportDelayMs, undefined, { signal });
     if (watchProgress.takeReachedRevision() < clusterRevision && watchProgress.isWaitingForMember) return;
   }
