@@ -14,13 +14,17 @@ export async function startClusterOnKeptDatabase(megabytes: number, members: num
   const folder = await buildIntoCacheIfMissing(`kube-${megabytes}mb`, (into) =>
     generateSnapshot(megabytes, path.join(into, 'snapshot.db')),
   );
+  return startClusterOnFile(path.join(folder, 'snapshot.db'), members);
+}
+
+export async function startClusterOnFile(file: string, members: number): Promise<EtcdCluster> {
   const cluster = await EtcdCluster.start({ members, flags: FLAGS });
   const peers = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
   for (const member of cluster.members) {
     await member.kill();
     await member.removeData();
     await run(cluster.tools.etcdutl!, [
-      ...['snapshot', 'restore', path.join(folder, 'snapshot.db'), '--data-dir', member.dataDir],
+      ...['snapshot', 'restore', file, '--data-dir', member.dataDir],
       ...['--name', member.name, '--initial-advertise-peer-urls', member.peerUrl, '--initial-cluster', peers],
     ]);
   }
