@@ -1,5 +1,3 @@
-import { appendFileSync } from 'node:fs';
-import { mkdir, open, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import {
   buildApplyCommands,
@@ -26,6 +24,7 @@ import { CliError } from '../cli-error.ts';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { PARTIAL_SUCCESS } from '../commands/exit-codes.ts';
 import { type exportOptions } from '../commands/export.ts';
+import { ExportFolder } from '../output/export-folder.ts';
 import { formatCount, formatCountWithNoun } from '../output/format.ts';
 import { formatShellCommand } from '../output/shell-command.ts';
 import { formatDecryptionAdvice, loadValueDecryptor } from '../store/decrypt-kubernetes-values.ts';
@@ -35,7 +34,7 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
   const { options, report, signal } = invocation;
   const [reference] = invocation.arguments as [string];
   const folder = path.resolve(options.output);
-  await requireEmptyFolder(folder);
+  const exportFolder = new ExportFolder(folder);
   return withSnapshotView(invocation, reference, async (view, readWithThaw, snapshot) => {
     const { entries, isNamespaceHalfDeleted } = await selectEntries(view, readWithThaw, invocation);
     if (entries.length === 0) throw new CliError('export.nothing', `no key in ${view.title} matches`);
@@ -59,19 +58,20 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
             labels: options.label,
             signal,
           },
-          async (file) => {
-            await writeExportedFile(folder, file);
+          (file) => {
+            exportFolder.writeFile(file.path, file.bytes);
             if (file.path.endsWith('.yaml')) writtenManifestFiles.push({ path: file.path });
             if (file.fieldManagerPatch !== undefined) {
               const head = fieldManagerPatchCount++ === 0 ? FIELD_MANAGERS_SCRIPT_HEAD : '';
               const call = `restore ${formatShellCommand([file.path])} <<'END'\n${toJson(file.fieldManagerPatch)}\nEND\n`;
-              // Several chunks are exported at once, and a synchronous write keeps their calls apart.
-              appendFileSync(path.join(folder, FIELD_MANAGERS_SCRIPT), head + call, { mode: 0o600 });
+              exportFolder.appendToFile(FIELD_MANAGERS_SCRIPT, head + call);
             }
-            for (const remark of file.remarks)
-              filesByRemark.set(remark, [...(filesByRemark.get(remark) ?? []), file.path]);
+            for (const remark of file.remarks) {
+              if (!filesByRemark.has(remark)) filesByRemark.set(remark, []);
+              filesByRemark.get(remark)!.push(file.path);
+            }
           },
-        );
+        ).finally(() => exportFolder.close());
       },
     );
     if (result.files === 0 && result.madeAgain.size === 0)
@@ -80,8 +80,7 @@ export const exportToFolder: Action<typeof exportOptions> = async (invocation) =
       .filter((name) => name !== '1-cluster')
       .sort();
     const nodeRestoreScript = result.nodeCommands.map((command) => `${command}\n`).join('');
-    if (nodeRestoreScript !== '')
-      await writeExportedFile(folder, { path: NODES_SCRIPT, bytes: Buffer.from(nodeRestoreScript) });
+    if (nodeRestoreScript !== '') exportFolder.writeFile(NODES_SCRIPT, nodeRestoreScript);
     for (const warning of formatUndecodedWarnings(result.raw)) report.warn(warning);
     if (result.unknownFields.length > 0) {
       report.warn(`unknown fields were omitted from the files: ${result.unknownFields.join(', ')}`);
@@ -226,28 +225,4 @@ function formatUndecodedWarnings(raw: ExportResult['raw']): string[] {
       return `${key}${moreKeysSuffix} ${undecodedKeys.length === 1 ? 'was' : 'were'} written undecoded: ${reason}${error === undefined ? '' : `\n${formatDecryptionAdvice(error)}`}`;
     },
   );
-}
-
-/** The folder must be empty, because kubectl would apply old files together with the new ones. */
-async function requireEmptyFolder(folder: string): Promise<void> {
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  if ((await readdir(folder)).length === 0) return;
-  throw new CliError('export.folder-not-empty', `${folder} is not empty`, {
-    advice: 'Give another folder with --output, or empty this one.',
-  });
-}
-
-async function writeExportedFile(
-  folder: string,
-  { path: name, bytes }: Pick<ExportedFile, 'path' | 'bytes'>,
-): Promise<void> {
-  const file = path.join(folder, name);
-  await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
-  // The files may contain Secrets, so they are private. Existing files are never overwritten.
-  const handle = await open(file, 'wx', 0o600);
-  try {
-    await handle.writeFile(bytes);
-  } finally {
-    await handle.close();
-  }
 }

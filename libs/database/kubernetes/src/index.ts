@@ -3,7 +3,12 @@
  * be applied. Nothing here accesses files or the network.
  */
 
-export { decodeObject, type KubernetesObject, readObjectType } from './decode/decode-object.ts';
+export {
+  decodeObject,
+  decodeObjectMetadata,
+  type KubernetesObject,
+  readObjectType,
+} from './decode/decode-object.ts';
 export { findEncryptionConfigs, parseEncryptionKeys } from './encrypted/encryption-config.ts';
 export { createSecretReadCheck, type SecretReadProblem } from './encrypted/secret-read-check.ts';
 export { createDecryptor, type ValueDecryptor } from './encrypted/value-decryptor.ts';
@@ -19,7 +24,10 @@ export {
 export { KubernetesError } from './kubernetes-error.ts';
 export { rankForApply } from './objects/apply-order.ts';
 export { findExternalStateAdvice } from './objects/external-state-warnings.ts';
-export { findRecreatingComponent } from './objects/automatically-recreated-objects.ts';
+export {
+  findRecreatingComponent,
+  findRecreatorByMetadata,
+} from './objects/automatically-recreated-objects.ts';
 export {
   buildFieldManagerPatch,
   extractReleaseVolumeCommand,

@@ -46,7 +46,9 @@ const MAX_DEPTH = 500;
 /** @throws SyntaxError if the text is not JSON or is nested too deeply. */
 export function parseJson(text: string): Json {
   const json = (LONG_NUMBER.test(text) ? JSON.parse(text, reviveBigInteger) : JSON.parse(text)) as Json;
-  if (!isWithinDepth(json, MAX_DEPTH)) throw new SyntaxError('the JSON is nested too deeply');
+  // Each level takes two characters.
+  if (text.length > 2 * MAX_DEPTH && !isWithinDepth(json, MAX_DEPTH))
+    throw new SyntaxError('the JSON is nested too deeply');
   return json;
 }
 
@@ -62,23 +64,19 @@ function reviveBigInteger(_: string, value: Json, { source }: { source?: string 
 
 /** @param indent The number of spaces per level. With 0, the output is a single line. */
 export function toJson(json: Json, indent = 0): string {
-  return formatJson(json, ' '.repeat(indent), '\n');
+  try {
+    return JSON.stringify(json, undefined, indent);
+  } catch {
+    // A replacer makes the call several times slower, and only a bigint needs one.
+    return JSON.stringify(json, replaceBigInteger, indent);
+  }
 }
 
-function formatJson(json: Json, indent: string, linePrefix: string): string {
-  if (typeof json === 'bigint') return String(json);
-  if (typeof json !== 'object' || json === null) return JSON.stringify(json);
-  const isList = Array.isArray(json);
-  const childLinePrefix = linePrefix + indent;
-  const formattedItems = isList
-    ? (json as readonly Json[]).map((item) => formatJson(item, indent, childLinePrefix))
-    : Object.entries(json).map(
-        ([name, item]) =>
-          `${JSON.stringify(name)}:${indent === '' ? '' : ' '}${formatJson(item, indent, childLinePrefix)}`,
-      );
-  const [open, close] = isList ? '[]' : '{}';
-  if (formattedItems.length === 0) return `${open}${close}`;
-  return indent === ''
-    ? `${open}${formattedItems.join(',')}${close}`
-    : `${open}${childLinePrefix}${formattedItems.join(`,${childLinePrefix}`)}${linePrefix}${close}`;
+function replaceBigInteger(_: string, value: Json): unknown {
+  return typeof value === 'bigint' ? (JSON as unknown as RawJson).rawJSON(String(value)) : value;
+}
+
+/** TypeScript's library does not declare this function yet. */
+interface RawJson {
+  rawJSON(text: string): unknown;
 }

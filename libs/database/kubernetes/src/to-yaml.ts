@@ -52,22 +52,24 @@ function formatKey(name: string, indent: string): string {
   return text.length > MAX_SIMPLE_KEY_LENGTH ? `? ${text}\n${indent}` : text;
 }
 
-const CONTROL_CHARACTER = /[\p{Cc}\p{Cf}\u2028\u2029\ufffe\uffff]/u;
-const CONTROL_CHARACTERS = new RegExp(CONTROL_CHARACTER, 'gu');
-/** Matches a string that does not start with a YAML indicator and contains neither `: ` nor ` #`. */
-const PLAIN_SCALAR =
-  /^(?!---|\.\.\.)(?:[\p{L}\p{N}_./$(;^\\+]|-(?=[^\s]))(?:[^\s:#]|:(?=[^\s])| +(?=[^\s#])|(?<=[^\s])#)*$/u;
+const CONTROL_CHARACTERS = /[\p{Cc}\p{Cf}\u2028\u2029\ufffe\uffff]/gu;
+/** Matches the start of a string unless that is a YAML indicator. */
+const PLAIN_START = /^(?!---|\.\.\.)(?:[\p{L}\p{N}_./$(;^\\+]|-\S)/u;
+/** Finds what a plain string cannot contain: control characters, white space other than inner spaces, `: ` and ` #`. */
+const NOT_PLAIN = /[\p{Cc}\p{Cf}\ufffe\uffff]|[^\S ]|:(?: |$)| (?:#|$)/u;
+/** Most strings have only these characters. Testing for them is several times faster than `NOT_PLAIN`. */
+const HARMLESS = /^[\w./+=-]*$/;
 const WORD = /^(?:y|n|yes|no|on|off|true|false|null|[-+]?\.(?:inf|nan|_*))$/i;
 const NUMBER =
-  /^(?=.*\d)[-+]?(?:0[xob][\da-f_]*|[\d_,]*\.?[\d_]*(?:e[-+]?[\d_]*)?|[\d_]+(?::[\d_]+)+(?:\.[\d_]*)?)$/i;
+  /^[-+]?(?:0[xob][\da-f_]*|[\d_,]*\.?[\d_]*(?:e[-+]?[\d_]*)?|[\d_]+(?::[\d_]+)+(?:\.[\d_]*)?)$/i;
 const TIME = /^\d{4}-\d\d?-\d\d?/;
 
 function formatString(value: string): string {
   const isPlain =
-    PLAIN_SCALAR.test(value) &&
-    !CONTROL_CHARACTER.test(value) &&
+    PLAIN_START.test(value) &&
+    (HARMLESS.test(value) || !NOT_PLAIN.test(value)) &&
     !WORD.test(value) &&
-    !NUMBER.test(value) &&
+    !(NUMBER.test(value) && /\d/.test(value)) &&
     !TIME.test(value);
   return isPlain
     ? value
@@ -86,7 +88,7 @@ function fitsLiteralBlock(text: string): boolean {
   return (
     /^\S/.test(text) &&
     text.includes('\n') &&
-    !/(?:^|\n)[ \t]+$/.test(text) &&
+    !/^[ \t]+$/.test(text.slice(text.lastIndexOf('\n') + 1)) &&
     !INVISIBLE_CHARACTERS.test(text)
   );
 }
@@ -94,8 +96,7 @@ function fitsLiteralBlock(text: string): boolean {
 const INVISIBLE_CHARACTERS = /[^\P{Cc}\n\t]|[\p{Cf}\p{Cs}\u2028\u2029\ufffe\uffff]/u;
 
 function formatLiteralBlock(text: string, indent: string): string {
-  const trailingNewlineCount = /\n*$/.exec(text)![0].length;
-  const blockHeader = ['|-', '|'][trailingNewlineCount] ?? '|+';
-  const lines = (trailingNewlineCount === 0 ? text : text.slice(0, -1)).split('\n');
-  return [blockHeader, ...lines.map((line) => (line === '' ? '' : indent + line))].join('\n');
+  const blockHeader = text.endsWith('\n\n') ? '|+' : text.endsWith('\n') ? '|' : '|-';
+  const lines = text.endsWith('\n') ? text.slice(0, -1) : text;
+  return `${blockHeader}\n${indent}${lines.replaceAll(/\n(?=[^\n])/g, `\n${indent}`)}`;
 }

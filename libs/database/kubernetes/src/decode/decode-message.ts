@@ -2,11 +2,20 @@ import { type Json, parseJson, setField } from '../json.ts';
 import { type Field, isCollection, getMessageType } from './field-table.ts';
 import { WireReader } from './wire-reader.ts';
 
+/** @param depth 0 for the fields of the outermost message */
+export type FieldFilter = (name: string, depth: number) => boolean;
+
 /** Decodes a protobuf message into the JSON that Go's encoder would produce for it. */
 export class MessageDecoder {
   /** The paths of fields that are not in the field table or could not be decoded. */
   readonly unknown = new Set<string>();
   readonly #path: string[] = [];
+  readonly #isSkipped: FieldFilter | undefined;
+
+  /** @param isSkipped selects the fields that are treated as absent */
+  constructor(isSkipped?: FieldFilter) {
+    this.#isSkipped = isSkipped;
+  }
 
   /**
    * @param type The name of the message type in the field table.
@@ -26,6 +35,10 @@ export class MessageDecoder {
         // Older releases write fields such as `metadata.clusterName` into every object, even if they are empty.
         if (field?.isOnlyInOlderReleases !== true || !wire.isAtEmptyValue(tag & 7))
           this.unknown.add([...this.#path, field?.name ?? `#${tag >>> 3}`].join('.'));
+        wire.skip(tag & 7);
+        continue;
+      }
+      if (this.#isSkipped?.(field.name, this.#path.length) === true) {
         wire.skip(tag & 7);
         continue;
       }
@@ -136,7 +149,7 @@ export class MessageDecoder {
     let secondsOrTypeTag: number | bigint = 0;
     let nanosOrIntValue: number | bigint = 0;
     let quantityOrStringValue = '';
-    let rawExtensionBytes: Uint8Array | undefined;
+    let rawExtensionBytes: Buffer | undefined;
     const isEmpty = wire.length === 0;
     while (wire.offset < wire.length) {
       const tag = Number(wire.readVarint());
@@ -162,12 +175,12 @@ export class MessageDecoder {
   }
 
   /** Decodes a raw extension, which holds an embedded object as JSON. */
-  #decodeRawExtension(bytes: Uint8Array): Json {
+  #decodeRawExtension(bytes: Buffer): Json {
     try {
-      return parseJson(Buffer.from(bytes).toString());
+      return parseJson(bytes.toString());
     } catch {
       this.unknown.add(this.#path.join('.'));
-      return Buffer.from(bytes).toString('base64');
+      return bytes.toString('base64');
     }
   }
 }

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { zstdDecompressSync } from 'node:zlib';
 import { type Json, type JsonObject, toJson } from '../json.ts';
-import { decodeObject, readObjectType } from './decode-object.ts';
+import { decodeObject, decodeObjectMetadata, readObjectType } from './decode-object.ts';
 
 interface Fixture {
   readonly protobuf: string;
@@ -47,6 +47,17 @@ it('the decoder decodes every Kubernetes and OpenShift kind to the same JSON as 
     const isLater = !name.startsWith('HEAD/') && toJson(status ?? null) === '{}';
     expect([name, found?.object]).toStrictEqual([name, isLater ? rest : written[name]!.json]);
     for (const field of found!.unknownFields) expect(GONE).toContain(field.split('.').at(-1));
+  }
+});
+
+it('the metadata of every kind is the same when it is decoded alone, except that it lacks managedFields', () => {
+  for (const name of Object.keys(written).filter((each) => !NEVER_IN_ETCD.test(each))) {
+    const { apiVersion, kind, metadata = {} } = decodeObject(loadFixture(name))!.object;
+    const { managedFields: _, ...otherFields } = metadata as JsonObject;
+    expect([name, decodeObjectMetadata(loadFixture(name))]).toEqual([
+      name,
+      { apiVersion, kind, metadata: otherFields },
+    ]);
   }
 });
 

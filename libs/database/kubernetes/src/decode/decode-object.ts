@@ -1,5 +1,5 @@
 import { getAtPath, isObject, type Json, type JsonObject, parseJson } from '../json.ts';
-import { MessageDecoder } from './decode-message.ts';
+import { type FieldFilter, MessageDecoder } from './decode-message.ts';
 import { findMessageTypeName } from './field-table.ts';
 import { WireReader } from './wire-reader.ts';
 
@@ -35,13 +35,29 @@ const ENCRYPTED = Buffer.from('k8s:enc:');
  * @returns undefined if the value is not a Kubernetes object or its kind is unknown. See {@link readObjectType}.
  */
 export function decodeObject(value: Uint8Array): KubernetesObject | undefined {
-  if (value[0] === BRACE) return decodeJsonObject(value);
+  return value[0] === BRACE ? decodeJsonObject(value) : decodeProtobufObject(value);
+}
+
+/**
+ * Decodes only the type and the metadata of a protobuf object, without `managedFields`. That is a small part of most objects.
+ *
+ * @returns undefined for any other value. JSON cannot be decoded in part
+ */
+export function decodeObjectMetadata(value: Uint8Array): JsonObject | undefined {
+  const decoded = decodeProtobufObject(value, (name, depth) =>
+    depth === 0 ? name !== 'metadata' : depth === 1 && name === 'managedFields',
+  );
+  if (decoded === undefined) return undefined;
+  return { apiVersion: decoded.apiVersion, kind: decoded.kind, metadata: decoded.object['metadata'] ?? {} };
+}
+
+function decodeProtobufObject(value: Uint8Array, isSkipped?: FieldFilter): KubernetesObject | undefined {
   const envelope = parseEnvelope(value);
   const messageTypeName =
     envelope === undefined ? undefined : findMessageTypeName(envelope.apiVersion, envelope.kind);
   if (envelope === undefined || messageTypeName === undefined) return undefined;
   const { apiVersion, kind, raw } = envelope;
-  const decoder = new MessageDecoder();
+  const decoder = new MessageDecoder(isSkipped);
   const fields = undefinedIfMalformed(() => decoder.decode(new WireReader(raw), messageTypeName));
   if (fields === undefined) return undefined;
   const object = { apiVersion, kind, ...(fields as JsonObject) };

@@ -4,7 +4,9 @@ export class WireReader {
   offset: number;
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#bytes = Buffer.isBuffer(bytes)
+      ? bytes
+      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.offset = 0;
   }
 
@@ -54,7 +56,7 @@ export class WireReader {
     return this.#readBytesAsText('base64');
   }
 
-  readBytes(): Uint8Array {
+  readBytes(): Buffer {
     const size = this.readLength();
     this.offset += size;
     return this.#bytes.subarray(this.offset - size, this.offset);
@@ -69,7 +71,7 @@ export class WireReader {
   skip(wireType: number): void {
     if (wireType === 0) this.readVarint();
     else if (wireType === 1) this.offset += 8;
-    else if (wireType === 2) this.readBytes();
+    else if (wireType === 2) this.offset = this.readLength() + this.offset;
     else if (wireType === 5) this.offset += 4;
     else throw new RangeError(`${wireType} is not a valid wire type`);
     if (this.offset > this.length) throw new RangeError('a field is truncated');

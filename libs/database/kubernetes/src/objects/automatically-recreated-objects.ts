@@ -8,15 +8,17 @@ import { formatKindAndGroup } from './manifest.ts';
  * same contents.
  */
 export function findRecreatingComponent(object: JsonObject): string | undefined {
+  return getOwnProperty(SOMETIMES, formatKindAndGroup(object))?.(object) ?? findRecreatorByMetadata(object);
+}
+
+/** Applies those rules of {@link findRecreatingComponent} that need only the type and the metadata of an object. */
+export function findRecreatorByMetadata(object: JsonObject): string | undefined {
   const kindAndGroup = formatKindAndGroup(object);
-  const recreatingComponentName =
-    getOwnProperty(ALWAYS_RECREATED, kindAndGroup) ??
-    getOwnProperty(SOMETIMES, kindAndGroup)?.(object) ??
-    findBootstrapRecreator(object);
   // A custom resource is not assumed to be recreated by its owner, because operators may use custom resources to track what they
   // created outside the cluster.
   return (
-    recreatingComponentName ??
+    getOwnProperty(ALWAYS_RECREATED, kindAndGroup) ??
+    findBootstrapRecreator(object) ??
     (NEVER_RECREATED.has(kindAndGroup) || !isBuiltInKind(kindAndGroup)
       ? undefined
       : findControllingOwner(object))

@@ -5,6 +5,7 @@ import {
   type JsonObject,
   getOwnProperty,
   getStringAtPath,
+  setField,
   toJson,
 } from '../json.ts';
 import { toServedVersion, type KnownTypes } from './served-version.ts';
@@ -45,12 +46,11 @@ export function toManifest(
     hasStatusSubresource,
     remark: conversionRemark,
   } = toServedVersion(storedObject, servedTypes);
-  const mutableObject = structuredClone(object) as Draft;
+  const mutableObject = copyWithoutNullTimestamps(withoutServerFields(object, hasStatusSubresource)) as Draft;
   const removedFields: string[] = [];
   const remarks: string[] = conversionRemark === undefined ? [] : [conversionRemark];
-  if (hasStatusSubresource) delete mutableObject['status'];
+  if (getAtPath(object, 'metadata', 'deletionTimestamp') !== undefined) remarks.push(TERMINATING_REMARK);
   cleanMetadata(mutableObject, removedFields, remarks);
-  removeNullTimestamps(mutableObject);
   getOwnProperty(
     RULES,
     formatKindAndGroup(object),
@@ -167,11 +167,22 @@ const TRANSIENT_FINALIZERS = new Set<Json>([
   ...['customresourcecleanup.apiextensions.k8s.io', 'batch.kubernetes.io/job-tracking'],
 ]);
 
+/** Returns a shallow copy. */
+function withoutServerFields(object: JsonObject, hasStatusSubresource: boolean): JsonObject {
+  const { metadata } = object;
+  return {
+    ...omitFields(object, hasStatusSubresource ? ['status'] : []),
+    ...(isObject(metadata) && { metadata: omitFields(metadata, SET_BY_SERVER) }),
+  };
+}
+
+function omitFields(object: JsonObject, names: readonly string[]): JsonObject {
+  return Object.fromEntries(Object.entries(object).filter(([name]) => !names.includes(name)));
+}
+
 function cleanMetadata(mutableManifest: Draft, removedFieldPaths: string[], remarks: string[]): void {
   const metadata = getObjectField(mutableManifest, 'metadata');
   if (metadata === undefined) return;
-  if (metadata['deletionTimestamp'] !== undefined) remarks.push(TERMINATING_REMARK);
-  deleteFields(metadata, SET_BY_SERVER);
   if (metadata['name'] !== undefined) delete metadata['generateName'];
   if (metadata['ownerReferences'] !== undefined) {
     delete metadata['ownerReferences'];
@@ -388,10 +399,17 @@ function filterListField(parent: Draft, name: string, isKept: (item: Json) => bo
   else deleteFields(parent, [name]);
 }
 
-/** Removes the meaningless `creationTimestamp: null` from templates. */
-function removeNullTimestamps(json: unknown): void {
-  if (typeof json !== 'object' || json === null) return;
-  const metadata = getObjectField(json as Draft, 'metadata');
-  if (metadata?.['creationTimestamp'] === null) delete metadata['creationTimestamp'];
-  for (const child of Object.values(json)) removeNullTimestamps(child);
+/**
+ * Makes a deep copy without the meaningless `creationTimestamp: null` of templates. Unlike `structuredClone`, it shares the
+ * strings.
+ */
+function copyWithoutNullTimestamps(json: Json, isMetadata = false): Json {
+  if (Array.isArray(json)) return (json as readonly Json[]).map((item) => copyWithoutNullTimestamps(item));
+  if (!isObject(json)) return json;
+  const copy: Record<string, Json> = {};
+  for (const [name, value] of Object.entries(json)) {
+    if (!isMetadata || name !== 'creationTimestamp' || value !== null)
+      setField(copy, name, copyWithoutNullTimestamps(value, name === 'metadata'));
+  }
+  return copy;
 }

@@ -2,11 +2,13 @@ import { hash } from 'node:crypto';
 import {
   buildFieldManagerPatch,
   decodeObject,
+  decodeObjectMetadata,
   hasLabels,
   listUnknownFieldsMissingFrom,
   type JsonObject,
   KubernetesError,
   findRecreatingComponent,
+  findRecreatorByMetadata,
   toManifest,
   type ManifestOptions,
   buildNodeCommands,
@@ -80,21 +82,36 @@ export async function exportObjects(
     labels = [],
     signal,
   }: ExportOptions,
-  write: (file: ExportedFile) => Promise<void>,
+  write: (file: ExportedFile) => void | Promise<void>,
 ): Promise<ExportResult> {
   const skippedCountByKind = new Map<string, number>();
   const undecodedValueReports: ExportResult['raw'][number][] = [];
   const nodeRestoreCommands: string[] = [];
   const unknownFields = new Set<string>();
   let fileCount = 0;
+  const countOmitted = (kind: string): void => {
+    skippedCountByKind.set(kind, (skippedCountByKind.get(kind) ?? 0) + 1);
+  };
+  /** Most bytes of a cluster are in pods and ReplicaSets, whose metadata is enough to omit them. */
+  const omitByMetadata = (plaintext: Uint8Array): boolean => {
+    const head = includesAutoRecreated && labels.length === 0 ? undefined : decodeObjectMetadata(plaintext);
+    if (head === undefined) return false;
+    if (!hasLabels(head, labels)) return true;
+    // The commands for a node need its spec.
+    if (includesAutoRecreated || head['kind'] === 'Node' || findRecreatorByMetadata(head) === undefined)
+      return false;
+    countOmitted(head['kind'] as string);
+    return true;
+  };
   await view.readValues(
     entries,
     async (at, value) => {
       const keyEntry = entries[at]!;
       const parsedKey = parseObjectKey(keyEntry.latin1Key, view.kubernetesPrefixes);
       const plaintext = parsedKey === undefined ? value : tryDecrypt(decryptor, keyEntry, value);
-      const decodedObject =
-        parsedKey === undefined || plaintext instanceof Error ? undefined : decodeObject(plaintext);
+      const isDecodable = parsedKey !== undefined && !(plaintext instanceof Error);
+      if (isDecodable && omitByMetadata(plaintext)) return;
+      const decodedObject = isDecodable ? decodeObject(plaintext) : undefined;
       if (parsedKey !== undefined && decodedObject !== undefined) {
         const { object, kind } = decodedObject;
         if (!hasLabels(object, labels)) return;
@@ -102,7 +119,7 @@ export async function exportObjects(
           (!includesAutoRecreated && findRecreatingComponent(object) !== undefined) ||
           (resourcesToRecreate.includes('volumes') && isClaimedVolume(object));
         if (isOmitted) {
-          skippedCountByKind.set(kind, (skippedCountByKind.get(kind) ?? 0) + 1);
+          countOmitted(kind);
           nodeRestoreCommands.push(...buildNodeCommands(object).map(formatShellCommand));
           return;
         }
@@ -239,13 +256,12 @@ const MAX_NAME_LENGTH = 240;
 
 /** Escapes a name so that it is exactly one path component and cannot be `.` or `..`. */
 function escapePathComponent(name: string): string {
-  const bytes = Buffer.from(name, 'latin1');
-  const escapedText = Array.from(bytes, (byte) => {
-    const character = String.fromCharCode(byte);
-    return /[\w.:@=+,-]/.test(character) ? character : `%${byte.toString(16).padStart(2, '0')}`;
-  }).join('');
+  const escapedText = name.replaceAll(
+    /[^\w.:@=+,-]/g,
+    (character) => `%${character.charCodeAt(0).toString(16).padStart(2, '0')}`,
+  );
   if (/^\.*$/.test(escapedText)) return escapedText.replaceAll('.', '%2e') || '%';
   return escapedText.length <= MAX_NAME_LENGTH
     ? escapedText
-    : `${escapedText.slice(0, MAX_NAME_LENGTH - 17)}~${hash('sha256', bytes, 'hex').slice(0, 16)}`;
+    : `${escapedText.slice(0, MAX_NAME_LENGTH - 17)}~${hash('sha256', Buffer.from(name, 'latin1'), 'hex').slice(0, 16)}`;
 }
