@@ -146,6 +146,7 @@ export function restrictView(caller: Principal, view: KeyView): KeyView {
       }
     },
     readValues: (entries, take, signal) => view.readValues(entries, take, signal),
+    createValueMatcher: view.createValueMatcher,
     listKeyVersions: async (key) => (isVisible(decodeLatin1(key)) ? view.listKeyVersions(key) : []),
     listDeletedKeys: async (isWanted, withRecreated) =>
       (await view.listDeletedKeys?.((key) => isVisible(key) && isWanted(key), withRecreated)) ?? [],

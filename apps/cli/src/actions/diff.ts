@@ -1,3 +1,4 @@
+import { tmpdir } from 'node:os';
 import { type SecretHider, toJson, type ValueDecryptor } from '@etcd-kloset/kubernetes';
 import {
   toTextOrBase64Field,
@@ -87,11 +88,13 @@ async function printDifferences(
 ): Promise<ExitCode> {
   const { summary: isSummaryOnly = false, includeNoise = false, showSecrets = false } = options;
   const changeCounts = new ChangeCounts();
-  const outputBuffer = new TextBuffer(options.spoolDir);
+  const spoolFolder = options.spoolDir ?? tmpdir();
+  const outputBuffer = new TextBuffer(spoolFolder);
   try {
     const omittedNoiseCounts = { key: 0, object: 0 };
     const changes = iterateChangesBetween(before.view, after.view, {
       ...range,
+      spoolFolder,
       withNoise: includeNoise,
       onNoise: (noiseKind) => omittedNoiseCounts[noiseKind]++,
       signal,

@@ -14,7 +14,7 @@ export {
   withLiveMap,
 } from './rows/live-map.ts';
 export { iterateLiveRows } from './rows/live-rows.ts';
-export { type LoadTable, createTableLoader } from './rows/table-loader.ts';
+export { type LoadTable, createSectionLoader, createTableLoader } from './rows/table-loader.ts';
 export { matchRowsAgainstParent } from './rows/match-rows.ts';
 export {
   chooseChunksToRewrite,
@@ -110,7 +110,7 @@ export {
   type RowColumns,
   type TableSection,
 } from './format/row-index-table.ts';
-export { createRowHasher } from './crypto/digests.ts';
+export { createRowHasher, ROW_HASH_BYTES } from './crypto/digests.ts';
 export {
   type ChunkKind,
   type PrecompressedSections,

@@ -46,7 +46,10 @@ export interface Change {
   readonly lookAfter: string | undefined;
 }
 
-export interface ChangesOptions extends Pick<CompareOptions, 'prefix' | 'signal' | 'isWanted'> {
+export interface ChangesOptions extends Pick<
+  CompareOptions,
+  'prefix' | 'signal' | 'isWanted' | 'spoolFolder'
+> {
   /** Decrypts values that Kubernetes encrypted at rest. */
   readonly opener: ValueDecryptor;
   /** Also reports changes to events, leases and heartbeats. */
@@ -116,15 +119,17 @@ function buildNoiseFilteringOptions(
   {
     prefix,
     signal,
+    spoolFolder,
     isWanted: isKeyWanted,
     withNoise: includesNoisyChanges = false,
     onNoise: onNoisyChangeSkipped,
   }: Omit<ChangesOptions, 'opener'>,
 ): CompareOptions {
-  if (includesNoisyChanges) return { prefix, signal, isWanted: isKeyWanted };
+  if (includesNoisyChanges) return { prefix, signal, spoolFolder, isWanted: isKeyWanted };
   return {
     prefix,
     signal,
+    spoolFolder,
     isWanted: (key) => {
       if (isKeyWanted?.(key) === false) return false;
       const parsedKey = parseObjectKey(key, prefixes);

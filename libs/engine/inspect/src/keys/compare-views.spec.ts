@@ -1,3 +1,4 @@
+import { tmpdir } from 'node:os';
 import fc from 'fast-check';
 import { type CompareOptions, compareViews } from './compare-views.ts';
 import { toKeyBounds, type KeyEntry, type KeyView } from './key-view.ts';
@@ -33,8 +34,26 @@ function fakeView(keys: Keys, isLive = false): KeyView & { readonly asked: strin
   };
 }
 
-async function compared(before: Keys, after: Keys, options?: CompareOptions, isLive?: boolean) {
-  const [a, b] = [fakeView(before), fakeView(after, isLive)];
+/** Like a snapshot, this view recognises its values without reading them. */
+function fakeSnapshotView(keys: Keys): ReturnType<typeof fakeView> {
+  return {
+    ...fakeView(keys),
+    createValueMatcher: () => ({
+      prepare: () => Promise.resolve(),
+      matches: ({ latin1Key }, value) => Buffer.from(keys[latin1Key]!).equals(value),
+    }),
+  };
+}
+
+function compared(before: Keys, after: Keys, options?: CompareOptions, isLive?: boolean) {
+  return compareFakeViews(fakeView(before), fakeView(after, isLive), options);
+}
+
+async function compareFakeViews(
+  a: ReturnType<typeof fakeView>,
+  b: ReturnType<typeof fakeView>,
+  options?: CompareOptions,
+) {
   const valueText = (side: { readonly value: Uint8Array } | undefined): string | undefined =>
     side && Buffer.from(side.value).toString();
   const found: (string | undefined)[][] = [];
@@ -87,4 +106,31 @@ it('a comparison of two views hashes only values of equal size when memory is sh
     { bytesAtOnce: 8 },
   );
   expect(asked.toSorted()).toEqual(['a', 'a', 'b', 'b', 'b', 'b', 'c', 'c']);
+});
+
+it('a comparison with a snapshot finds the same differences on either side, with and without a usable spool folder', async () => {
+  const options = fc.record({
+    keysAtOnce: fc.constantFrom(3, 100),
+    bytesAtOnce: fc.constantFrom(0, 41),
+    spoolFolder: fc.constantFrom(undefined, tmpdir(), '/no/such/folder'),
+  });
+  const createView = fc.constantFrom(fakeSnapshotView, (values: Keys) => fakeView(values, true));
+  await fc.assert(
+    fc.asyncProperty(keys, keys, options, createView, createView, async (before, after, limits, a, b) => {
+      const { found } = await compareFakeViews(a(before), b(after), limits);
+      expect(found).toEqual((await compared(before, after)).found);
+    }),
+  );
+});
+
+it('a comparison reads only the differing values of a snapshot when memory is short, and all of them in one pass', async () => {
+  const snapshot = fakeSnapshotView({ a: 'same', b: 'old', c: 'gone', d: 'gone' });
+  const passes: string[][] = [];
+  const readValues: KeyView['readValues'] = (entries, take) => {
+    passes.push(entries.map(({ latin1Key }) => latin1Key));
+    return snapshot.readValues(entries, take);
+  };
+  const live = fakeView({ a: 'same', b: 'new' }, true);
+  await compareFakeViews({ ...snapshot, readValues }, live, { bytesAtOnce: 4, spoolFolder: tmpdir() });
+  expect(passes).toEqual([['b', 'c', 'd']]);
 });

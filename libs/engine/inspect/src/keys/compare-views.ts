@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
-import { type KeyEntry, type KeyRange, type KeyView } from './key-view.ts';
+import { type KeyEntry, type KeyRange, type KeyView, type ValueMatcher } from './key-view.ts';
 import { isSameRow } from './row-entry.ts';
+import { spoolValues, type ValueSource } from './spool-values.ts';
 
 export interface KeyWithValue {
   readonly entry: KeyEntry;
@@ -20,10 +21,15 @@ export interface CompareOptions {
   /** Filters keys before their values are read. */
   readonly isWanted?: ((key: string) => boolean) | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** How many candidate keys are compared in one batch. Each batch reads the chunks that it needs again. */
+  /** How many candidate keys are compared in one batch. */
   readonly keysAtOnce?: number;
   /** How many bytes of values may be in memory at a time. */
   readonly bytesAtOnce?: number;
+  /**
+   * Holds the differing values of a snapshot if they exceed `bytesAtOnce`. Without this folder, or without space in it, the
+   * snapshot's chunks are read again for each part.
+   */
+  readonly spoolFolder?: string | undefined;
 }
 
 interface Pair {
@@ -34,7 +40,6 @@ interface Pair {
 const KEYS_AT_ONCE = 128 * 1024;
 const BYTES_AT_ONCE = 64 * 1024 * 1024;
 const UNKNOWN_BYTES = 32 * 1024;
-const HASH_BYTES = 32;
 
 /**
  * Yields the differences between two views in key order. Rows that both views share are skipped without
@@ -47,14 +52,15 @@ export async function* compareViews(
   options: CompareOptions = {},
 ): AsyncGenerator<KeyDifference> {
   const { keysAtOnce: maxKeysPerBatch = KEYS_AT_ONCE } = options;
+  const dropEqualPairs = createEqualPairFilter(before, after, options.signal);
   let pendingEntryPairs: Pair[] = [];
   for await (const beforeAndAfterEntries of iteratePossiblyChangedKeys(before, after, options)) {
     pendingEntryPairs.push(beforeAndAfterEntries);
     if (pendingEntryPairs.length < maxKeysPerBatch) continue;
-    yield* compareBatch(pendingEntryPairs, before, after, options);
+    yield* compareBatch(pendingEntryPairs, before, after, dropEqualPairs, options);
     pendingEntryPairs = [];
   }
-  yield* compareBatch(pendingEntryPairs, before, after, options);
+  yield* compareBatch(pendingEntryPairs, before, after, dropEqualPairs, options);
 }
 
 async function* iteratePossiblyChangedKeys(
@@ -76,7 +82,10 @@ async function* iteratePossiblyChangedKeys(
 
 /** Merges the entries of both views by key. */
 async function* mergeByKey(a: KeyView, b: KeyView, range: KeyRange): AsyncGenerator<Pair> {
-  const [leftCursor, rightCursor] = [new EntryCursor(a, range), new EntryCursor(b, range)];
+  const [leftCursor, rightCursor] = [
+    new EntryCursor(a, { ...range, similarView: b }),
+    new EntryCursor(b, { ...range, similarView: a }),
+  ];
   try {
     for (;;) {
       const beforeEntry = leftCursor.current ?? (await leftCursor.loadCurrentEntry());
@@ -135,42 +144,56 @@ async function* compareBatch(
   pairs: readonly Pair[],
   before: KeyView,
   after: KeyView,
-  { signal, bytesAtOnce: maxValueBytesInMemory = BYTES_AT_ONCE }: CompareOptions,
+  dropEqualPairs: PairFilter,
+  { signal, spoolFolder, bytesAtOnce = BYTES_AT_ONCE }: CompareOptions,
 ): AsyncGenerator<KeyDifference> {
-  const fitsInMemory =
-    pairs.reduce((sum, pair) => sum + estimateBeforeAndAfterValueBytes(pair), 0) <= maxValueBytesInMemory;
+  let parts = splitByValueBytes(pairs, bytesAtOnce);
   // If the values exceed the memory limit, first drop the equal pairs by comparing hashes. Most are equal.
-  const possiblyChangedPairs = fitsInMemory
-    ? pairs
-    : await dropKeysWithEqualValueHashes(pairs, before, after, signal);
-  for (let startIndex = 0, endIndex = 0; startIndex < possiblyChangedPairs.length; startIndex = endIndex) {
-    for (
-      let batchValueBytes = 0;
-      endIndex < possiblyChangedPairs.length &&
-      (endIndex === startIndex ||
-        batchValueBytes + estimateBeforeAndAfterValueBytes(possiblyChangedPairs[endIndex]!) <=
-          maxValueBytesInMemory);
-      endIndex++
-    )
-      batchValueBytes += estimateBeforeAndAfterValueBytes(possiblyChangedPairs[endIndex]!);
-    const pairBatch = possiblyChangedPairs.slice(startIndex, endIndex);
-    const [oldValues, newValues] = await Promise.all([
-      loadValues(
-        before,
-        pairBatch.map((pair) => pair.before),
-        signal,
-      ),
-      loadValues(
-        after,
-        pairBatch.map((pair) => pair.after),
-        signal,
-      ),
-    ]);
-    for (let i = 0; i < pairBatch.length; i++) {
-      const difference = { before: oldValues[i], after: newValues[i] };
-      if (!hasEqualValues(difference)) yield difference;
+  if (parts.length > 1) parts = splitByValueBytes(await dropEqualPairs(pairs), bytesAtOnce);
+  const sources: Record<keyof Pair, ValueSource> = { before, after };
+  const spools: { close(): void }[] = [];
+  try {
+    for (const [side, view] of [
+      ['before', before],
+      ['after', after],
+    ] as const) {
+      // Only a snapshot has a matcher, and its chunks are not in key order.
+      if (parts.length < 2 || spoolFolder === undefined || view.createValueMatcher === undefined) continue;
+      const entries = parts.flat().flatMap((pair) => pair[side] ?? []);
+      const spool = await spoolValues(view, entries, spoolFolder, signal);
+      if (spool !== undefined) spools.push((sources[side] = spool));
     }
+    for (const part of parts) {
+      const loadSide = (side: keyof Pair) =>
+        loadValues(
+          sources[side],
+          part.map((pair) => pair[side]),
+          signal,
+        );
+      const [oldValues, newValues] = await Promise.all([loadSide('before'), loadSide('after')]);
+      for (let i = 0; i < part.length; i++) {
+        const difference = { before: oldValues[i], after: newValues[i] };
+        if (!hasEqualValues(difference)) yield difference;
+      }
+    }
+  } finally {
+    for (const spool of spools) spool.close();
   }
+}
+
+/** Splits pairs into parts whose values fit into `maxBytes`. A larger pair is a part of its own. */
+function splitByValueBytes(pairs: readonly Pair[], maxBytes: number): Pair[][] {
+  const parts: Pair[][] = [];
+  let partBytes = Infinity;
+  for (const pair of pairs) {
+    const bytes = estimateBeforeAndAfterValueBytes(pair);
+    if ((partBytes += bytes) > maxBytes) {
+      parts.push([]);
+      partBytes = bytes;
+    }
+    parts.at(-1)!.push(pair);
+  }
+  return parts;
 }
 
 /** Estimates the bytes of a pair's values. A live cluster does not report a size until the value is read. */
@@ -190,7 +213,7 @@ function hasEqualValues({ before, after }: KeyDifference): boolean {
 }
 
 async function loadValues(
-  view: KeyView,
+  view: ValueSource,
   entries: readonly (KeyEntry | undefined)[],
   signal: AbortSignal | undefined,
 ): Promise<readonly (KeyWithValue | undefined)[]> {
@@ -202,36 +225,48 @@ async function loadValues(
   return values;
 }
 
-async function dropKeysWithEqualValueHashes(
-  pairs: readonly Pair[],
-  before: KeyView,
-  after: KeyView,
-  signal: AbortSignal | undefined,
-): Promise<readonly Pair[]> {
-  const hashValues = async (view: KeyView, side: keyof Pair): Promise<Buffer> => {
-    const concatenatedHashes = Buffer.alloc(pairs.length * HASH_BYTES);
-    const entries = pairs.map((pair) => (mayHaveEqualValues(pair) ? pair[side] : undefined));
-    await readSparseValues(view, entries, signal, (at, value) => {
-      concatenatedHashes.set(hash('sha256', value, 'buffer'), at * HASH_BYTES);
-    });
-    return concatenatedHashes;
-  };
-  const [oldHashes, newHashes] = await Promise.all([
-    hashValues(before, 'before'),
-    hashValues(after, 'after'),
-  ]);
-  return pairs.filter((pair, i) => {
-    const [startOffset, endOffset] = [i * HASH_BYTES, (i + 1) * HASH_BYTES];
-    return (
-      !mayHaveEqualValues(pair) ||
-      oldHashes.compare(newHashes, startOffset, endOffset, startOffset, endOffset) !== 0
+type PairFilter = (pairs: readonly Pair[]) => Promise<readonly Pair[]>;
+
+/** Returns a filter that reads the values of one view, and drops the pairs whose value the other view recognises. */
+function createEqualPairFilter(before: KeyView, after: KeyView, signal: AbortSignal | undefined): PairFilter {
+  const views = { before, after };
+  const [matchingSide, readSide] =
+    before.createValueMatcher === undefined ? (['after', 'before'] as const) : (['before', 'after'] as const);
+  let matcher: ValueMatcher | undefined;
+  return async (pairs) => {
+    matcher ??= views[matchingSide].createValueMatcher?.() ?? createHashingMatcher(views[matchingSide]);
+    const candidates = pairs.map((pair) => (mayHaveEqualValues(pair) ? pair : undefined));
+    await matcher.prepare(
+      candidates.flatMap((pair) => pair?.[matchingSide] ?? []),
+      signal,
     );
-  });
+    const isEqual = new Uint8Array(pairs.length);
+    const entriesToRead = candidates.map((pair) => pair?.[readSide]);
+    await readSparseValues(views[readSide], entriesToRead, signal, (at, value) => {
+      if (matcher!.matches(pairs[at]![matchingSide]!, value)) isEqual[at] = 1;
+    });
+    return pairs.filter((_, at) => isEqual[at] === 0);
+  };
+}
+
+/** Recognises the values of any view, by reading and hashing them. */
+function createHashingMatcher(view: KeyView): ValueMatcher {
+  const hashesByEntry = new Map<KeyEntry, string>();
+  const hashValue = (value: Uint8Array): string => hash('sha256', value, 'binary');
+  return {
+    prepare(entries, signal) {
+      hashesByEntry.clear();
+      return readSparseValues(view, entries, signal, (at, value) =>
+        hashesByEntry.set(entries[at]!, hashValue(value)),
+      );
+    },
+    matches: (entry, value) => hashesByEntry.get(entry) === hashValue(value),
+  };
 }
 
 /** Reads the values of a sparse list of entries. `at` is the index in that list. */
 async function readSparseValues(
-  view: KeyView,
+  view: ValueSource,
   entries: readonly (KeyEntry | undefined)[],
   signal: AbortSignal | undefined,
   take: (at: number, value: Uint8Array) => void,

@@ -15,7 +15,7 @@ import { type WantedChunks } from '@etcd-kloset/restore';
 import { ChangeLogVersions } from './change-log-versions.ts';
 import { decodeLatin1, type ValueCallback } from './key-view.ts';
 import { isSameRow, RowEntry } from './row-entry.ts';
-import { readValues } from './view-snapshot.ts';
+import { readValues } from './read-chunk-values.ts';
 
 /** One change in the history of a key. */
 export interface KeyEvent {

@@ -33,7 +33,16 @@ export interface KeyRange {
   readonly prefix?: Uint8Array | undefined;
   /** Only keys that sort after this one. */
   readonly after?: Uint8Array | undefined;
+  /** A view with about the same keys. A live cluster lists its keys faster with one, and the result is the same. */
+  readonly similarView?: Pick<KeyView, 'entries'> | undefined;
   readonly signal?: AbortSignal | undefined;
+}
+
+/** Tests whether entries have given values, without holding their own values in memory. */
+export interface ValueMatcher {
+  /** Must be awaited before `matches` is called for these entries. It may forget the entries of an earlier call. */
+  prepare(entries: readonly KeyEntry[], signal?: AbortSignal): Promise<void>;
+  matches(entry: KeyEntry, value: Uint8Array): boolean;
 }
 
 /** Receives one requested value. `at` is the index of its entry in the request. */
@@ -52,6 +61,8 @@ export interface KeyView {
   entries(range?: KeyRange): AsyncIterable<readonly KeyEntry[]>;
   /** Reads the values of entries from this view, in whichever order is cheapest. */
   readValues(entries: readonly KeyEntry[], take: ValueCallback, signal?: AbortSignal): Promise<void>;
+  /** Implemented by a view that recognises its values more cheaply than it reads them. */
+  readonly createValueMatcher?: (() => ValueMatcher) | undefined;
   /** Returns all available versions of a key, oldest first, regardless of the view's revision. */
   listKeyVersions(key: Uint8Array): Promise<readonly KeyVersion[]>;
   /**

@@ -40,6 +40,20 @@ export class RowEntry implements KeyVersion {
   }
 }
 
+/** Prefixes the `source` of a chunk from the change log. Such chunks are never in cold storage. */
+export const CHANGE_LOG_TAG = 'followed ';
+
+export function asRowEntry(entry: KeyEntry): RowEntry {
+  if (entry instanceof RowEntry) return entry;
+  throw new TypeError(`the key ${entry.latin1Key} belongs to another view`);
+}
+
+/** Returns the digest of the chunk that holds the value of a snapshot's entry. */
+export function getChunkDigest(entry: KeyEntry): string {
+  const { source } = asRowEntry(entry);
+  return source.startsWith(CHANGE_LOG_TAG) ? source.slice(CHANGE_LOG_TAG.length) : source;
+}
+
 /** Whether two entries refer to the same stored row. Their values are then equal without being read. */
 export function isSameRow(a: KeyEntry, b: KeyEntry): boolean {
   return (

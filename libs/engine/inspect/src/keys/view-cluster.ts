@@ -28,6 +28,8 @@ export interface ClusterView extends KeyView {
  * etcd counts all keys of the range for every page, regardless of the limit, so few large pages are fastest.
  */
 const PAGE_KEYS = 10_000;
+/** How many keys of a similar view one range holds. It leaves room in the page for the keys that only the cluster has. */
+const RANGE_KEYS = 8000;
 const FIRST_VALUES = 16;
 const MOST_VALUES = 1000;
 /**
@@ -35,6 +37,8 @@ const MOST_VALUES = 1000;
  */
 const ANSWER_BYTES = 4 * 1024 * 1024;
 const RUNS_AT_ONCE = 8;
+/** A long run of adjacent keys is split, so that etcd prepares one response while the caller works on another. */
+const MOST_KEYS_PER_RUN = 8000;
 /** How many top-level folders are probed for the keys of a Kubernetes API server. */
 const MOST_FOLDERS = 64;
 const NO_END = Uint8Array.of(0);
@@ -101,23 +105,24 @@ class LiveView implements ClusterView {
   }
 
   async *entries(range: KeyRange = {}): AsyncGenerator<readonly KeyEntry[]> {
-    const bounds = toKeyBounds(range);
     const listingIdentity: Listing = { revision: this.revision };
-    let startKey = bounds.from;
     let positionInListing = 0;
-    for (let hasMore = true; hasMore;) {
-      const page = await unlessAborted(
-        this.#readKeyPage(
-          listingIdentity,
-          { ...bounds, from: startKey },
-          { limit: PAGE_KEYS, keysOnly: true },
-        ),
-        range.signal,
-      );
-      const entries = page.keys.map((each) => new LiveEntry(each, listingIdentity, positionInListing++));
-      if (entries.length > 0) yield entries;
-      hasMore = page.more;
-      startKey = `${entries.at(-1)?.latin1Key ?? ''}\0`;
+    for await (const bounds of splitRange(range)) {
+      let startKey = bounds.from;
+      for (let hasMore = true; hasMore;) {
+        const page = await unlessAborted(
+          this.#readKeyPage(
+            listingIdentity,
+            { ...bounds, from: startKey },
+            { limit: PAGE_KEYS, keysOnly: true },
+          ),
+          range.signal,
+        );
+        const entries = page.keys.map((each) => new LiveEntry(each, listingIdentity, positionInListing++));
+        if (entries.length > 0) yield entries;
+        hasMore = page.more;
+        startKey = `${entries.at(-1)?.latin1Key ?? ''}\0`;
+      }
     }
   }
 
@@ -210,6 +215,25 @@ class LiveView implements ClusterView {
   }
 }
 
+/**
+ * Splits a range at the keys of a similar view, so that each part needs about one page. Otherwise etcd's counting makes the
+ * time of a listing grow with the square of the number of keys.
+ */
+async function* splitRange({ similarView, ...range }: KeyRange): AsyncGenerator<KeyBounds> {
+  const bounds = toKeyBounds(range);
+  let { from } = bounds;
+  if (similarView !== undefined && !(similarView instanceof LiveView)) {
+    let keyCount = 0;
+    for await (const entries of similarView.entries(range)) {
+      if ((keyCount += entries.length) < RANGE_KEYS) continue;
+      const to = entries.at(-1)!.latin1Key;
+      yield { from, to };
+      [from, keyCount] = [to, 0];
+    }
+  }
+  yield { ...bounds, from };
+}
+
 /** Identifies one listing of keys at one revision. */
 interface Listing {
   readonly revision: number;
@@ -264,7 +288,8 @@ function groupAdjacentEntries(entries: readonly KeyEntry[]): RequestedEntry[][] 
     const { listing: listingIdentity, positionInListing } = requestedEntry.entry;
     if (
       previousEntry?.listing === listingIdentity &&
-      previousEntry.positionInListing + 1 === positionInListing
+      previousEntry.positionInListing + 1 === positionInListing &&
+      adjacentEntryGroups.at(-1)!.length < MOST_KEYS_PER_RUN
     )
       adjacentEntryGroups.at(-1)!.push(requestedEntry);
     else adjacentEntryGroups.push([requestedEntry]);

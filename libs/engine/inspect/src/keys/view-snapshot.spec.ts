@@ -1,10 +1,19 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { createDiskCache } from '@etcd-kloset/kloset';
-import { withRequestCounts } from '@etcd-kloset/storage';
+import {
+  addEpoch,
+  createDelegatedRing,
+  createDiskCache,
+  createOwnerRing,
+  deriveChunkSectionKeys,
+  deriveDelegatedKeys,
+  type KeyRing,
+} from '@etcd-kloset/kloset';
+import { type Storage, StorageError, withRequestCounts } from '@etcd-kloset/storage';
 import { importFile } from '@etcd-kloset/backup';
 import { openSnapshot } from '@etcd-kloset/restore';
 import {
+  bindStorageMethods,
   buildEtcdFile,
   makeTestStore,
   OTHER_BUCKETS,
@@ -236,5 +245,52 @@ describe('a view of a snapshot', () => {
     writeFileSync(file, bytes);
     expect((await all(await largeView(ids[0]!, {}, storage))).map(keyFor)).toEqual(keys);
     expect(storage.counts.get).toBeGreaterThan(2);
+  });
+});
+
+describe('the value matcher of a snapshot', () => {
+  const createDelegate = (): KeyRing =>
+    createDelegatedRing(deriveDelegatedKeys(test.ring, 'prod'), (epoch, encapsulatedKey) =>
+      Promise.resolve(deriveChunkSectionKeys(test.ring, test.cluster.id, epoch, encapsulatedKey)),
+    );
+
+  it.each([
+    ['the owner key', () => test.ring, true, false],
+    ['a key that was rotated since', () => createOwnerRing(addEpoch(test.bundle)), true, false],
+    ['a session of the API', createDelegate, true, true],
+    ['lost tables', () => test.ring, false, true],
+  ])('accepts only the stored values, with %s', async (_, createRing, hasTables, readsChunks) => {
+    const names: string[] = [];
+    const storage: Storage = {
+      ...bindStorageMethods(test.storage),
+      get(name, ...rest) {
+        names.push(name);
+        return hasTables || !name.includes('/tables/')
+          ? test.storage.get(name, ...rest)
+          : Promise.reject(new StorageError('storage.not-found', name));
+      },
+    };
+    const snapshot = await openSnapshot(test.cluster.store, test.ring, ids[1]!, 'prod');
+    const cluster = { ...test.cluster, ring: createRing(), store: { ...test.cluster.store, storage } };
+    const looked = await viewSnapshot({ ...snapshot, cluster });
+    const versions = await Promise.all(KEYS.map((key) => looked.listKeyVersions(Buffer.from(key))));
+    const entries = versions.flat().filter(({ isDeleted }) => !isDeleted);
+    const matcher = looked.createValueMatcher!();
+    names.length = 0;
+    await matcher.prepare(entries);
+    await matcher.prepare(entries);
+
+    const chunkReads = names.filter((name) => name.includes('/chunks/'));
+    expect(chunkReads.length > 0).toBe(readsChunks);
+    expect(new Set(chunkReads).size).toBe(chunkReads.length);
+    expect(entries.length).toBeGreaterThan(500);
+    for (const entry of entries) {
+      const value = Buffer.from(writes[entry.modRevision - 2]!.value!);
+      expect(matcher.matches(entry, value)).toBe(true);
+      expect(matcher.matches(entry, Buffer.concat([value, Buffer.of(0)]))).toBe(false);
+      if (value.length === 0) continue;
+      value[value.length - 1]! ^= 1;
+      expect(matcher.matches(entry, value)).toBe(false);
+    }
   });
 });

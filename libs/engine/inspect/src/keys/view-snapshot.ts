@@ -1,14 +1,5 @@
-import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
-import {
-  fetchChunkKey,
-  chunkName,
-  type Cluster,
-  type IndexedChunk,
-  openChunk,
-  readEncryptedChunk,
-  readChunkIndexSection,
-  iterateRowsByKey,
-} from '@etcd-kloset/kloset';
+import { mapConcurrently } from '@etcd-kloset/timing';
+import { type IndexedChunk, readChunkIndexSection, iterateRowsByKey } from '@etcd-kloset/kloset';
 import {
   abortableCluster,
   KNOWN_PREFIXES,
@@ -17,14 +8,18 @@ import {
   listKubernetesKeyPrefixes,
 } from '@etcd-kloset/snapshot-io';
 import { extendToRevision, getRevisionRange, type WantedChunks } from '@etcd-kloset/restore';
-import { toKeyBounds, type KeyEntry, type KeyView, decodeLatin1, type ValueCallback } from './key-view.ts';
+import { toKeyBounds, type KeyEntry, type KeyView, decodeLatin1 } from './key-view.ts';
 import { passThroughAndCacheKeys, readCachedKeys, countRows } from './key-list-cache.ts';
+import { readValues } from './read-chunk-values.ts';
 import {
+  asRowEntry,
+  CHANGE_LOG_TAG,
   iterateLiveKeysAt,
   listDeletedKeysAt,
   listVersionsOfKeysChangedBetween,
   RowEntry,
 } from './row-entry.ts';
+import { RowHashMatcher } from './row-hash-matcher.ts';
 
 export interface ViewOptions {
   /** Any revision in the snapshot or in the change log after it. Default: the snapshot's last revision. */
@@ -40,9 +35,6 @@ export interface SnapshotKeyView extends KeyView {
 
 /** Index sections are small, so their reads are limited by the latency of the store. */
 const SECTIONS_AT_ONCE = 16;
-const CHUNKS_AT_ONCE = 2;
-/** Prefixes the `source` of a chunk from the change log. Such chunks are never in cold storage. */
-const CHANGE_LOG_TAG = 'followed ';
 /** The approximate size of one row in an index section. */
 const SECTION_ROW_BYTES = 12;
 
@@ -119,6 +111,8 @@ export async function viewSnapshot(
     readValues: (entries, onValue, readSignal = signal) =>
       readValues(snapshot.cluster, chunkSizesByDigest, entries, onValue, readSignal),
 
+    createValueMatcher: () => new RowHashMatcher(cluster, snapshotMap),
+
     async listKeyVersions(key: Uint8Array) {
       const startKey = decodeLatin1(key);
       chunkIndexSections ??= await readAllIndexSections();
@@ -151,57 +145,12 @@ export async function viewSnapshot(
   };
 }
 
-/**
- * Reads the values of entries from the chunks of a cluster, downloading each chunk once.
- *
- * @param chunkSizesByDigest chunk sizes by digest
- */
-export async function readValues(
-  cluster: Cluster,
-  chunkSizesByDigest: ReadonlyMap<string, number>,
-  entries: readonly KeyEntry[],
-  onValue: ValueCallback,
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  const { store, ring, id } = abortableCluster(cluster, signal);
-  const entryIndexesByChunkDigest = new Map<string, number[]>();
-  for (const [index, entry] of entries.entries()) {
-    const digest = asRowEntry(entry).source.replace(CHANGE_LOG_TAG, '');
-    const entryIndexes = entryIndexesByChunkDigest.get(digest);
-    if (entryIndexes === undefined) entryIndexesByChunkDigest.set(digest, [index]);
-    else entryIndexes.push(index);
-  }
-  const chunkContext = { store: ring.store, cluster: id };
-  await forEachConcurrently(
-    [...entryIndexesByChunkDigest],
-    { atOnce: CHUNKS_AT_ONCE },
-    async ([digest, entryIndexes]) => {
-      const encryptedChunk = await readEncryptedChunk({ store, id }, digest, chunkSizesByDigest.get(digest));
-      const valuesSection = openChunk(
-        encryptedChunk,
-        await fetchChunkKey(ring, encryptedChunk),
-        chunkContext,
-        chunkName(id, digest),
-      ).decryptValues();
-      for (const index of entryIndexes) {
-        const { valueStart, valueSize } = asRowEntry(entries[index]!);
-        await onValue(index, valuesSection.subarray(valueStart, valueStart + valueSize));
-      }
-    },
-  );
-}
-
 /** Lists the chunks that hold the values of the entries and may be in cold storage. */
 export function listChunksForEntries(entries: readonly KeyEntry[]): WantedChunks {
   const chunkSourceIds = entries.map((entry) => asRowEntry(entry).source);
   return new Map(
     chunkSourceIds.filter((each) => !each.startsWith(CHANGE_LOG_TAG)).map((digest) => [digest, undefined]),
   );
-}
-
-function asRowEntry(entry: KeyEntry): RowEntry {
-  if (entry instanceof RowEntry) return entry;
-  throw new TypeError(`the key ${entry.latin1Key} belongs to another view`);
 }
 
 function opaqueSnapshotError(id: string, reason: string): SnapshotOperationError {
