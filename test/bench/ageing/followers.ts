@@ -23,15 +23,22 @@ export function writeKey(etcd: EtcdClient, number: number): Promise<bigint> {
   return etcd.put(`/app/${number}`, randomBytes(1000));
 }
 
+type FollowedCluster = Pick<Installation, 'meter' | 'bucket' | 'writer' | 'startMs'>;
+
 export class Followers {
   /** The segment that the next write goes into. */
   open: PendingSegment;
-  readonly #installation: Installation;
+  readonly #installation: FollowedCluster;
   readonly #etcd: EtcdClient;
   readonly #watch: ReturnType<typeof detectWatchGaps>;
   readonly #writer = new SegmentWriter({ rollsUp: false, warn: console.warn });
 
-  constructor(installation: Installation, etcd: EtcdClient, watchClient: WatchClient, base: SnapshotSummary) {
+  constructor(
+    installation: FollowedCluster,
+    etcd: EtcdClient,
+    watchClient: WatchClient,
+    base: SnapshotSummary,
+  ) {
     this.#installation = installation;
     this.#etcd = etcd;
     const from = BigInt(base.revision + 1);

@@ -2,53 +2,36 @@
  * Runs the maintenance worker's jobs daily on a model of a bucket, with a clock that only this code moves. The backups and
  * segments have no rows, but as many objects as real ones.
  */
-/* eslint-disable @nx/enforce-module-boundaries -- The benchmark writes the store's format directly, and runs the worker's jobs without NestJS. */
+/* eslint-disable @nx/enforce-module-boundaries -- The benchmark writes the store's format directly. */
 import { hash, randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
 import { mock } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
 import { CLUSTER_TASKS } from '@etcd-kloset/jobs/internal';
 import {
   announceChange,
   chunkName,
   type Cluster,
-  clusterByName,
-  encodeCredential,
   encryptRecord,
   encryptTable,
-  issueMaintenanceCredential,
   newTimestampedId,
   snapshotRecordName,
   tableName,
 } from '@etcd-kloset/kloset';
-import { createMemoryStorage, newStore, sampleSummary } from '@etcd-kloset/kloset/testing';
-import {
-  buildConfigurationFromObject,
-  createLogger,
-  createServiceInfrastructure,
-} from '@etcd-kloset/platform';
-import { STORAGE_BACKENDS } from '@etcd-kloset/storage/backends';
-import { RedisServer, requireRedis } from '@etcd-kloset/testing';
+import { sampleSummary } from '@etcd-kloset/kloset/testing';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
-import { ClusterTaskRunner } from '../../../apps/store-keeper/src/cluster-task-runner.ts';
 import {
   encodeSegmentObject,
   encryptSegmentRows,
   NO_ROWS,
 } from '../../../libs/store/kloset/src/change-log/segment.ts';
 import { changeLogObjectName } from '../../../libs/store/kloset/src/format/object-names.ts';
+import { type ModelOptions, withModelServices } from './model-services.ts';
 
-export interface Scenario {
+export interface Scenario extends ModelOptions {
   readonly days: number;
   /** The further days without backups. */
   readonly idleDays?: number;
-  readonly lockDays?: number;
   /** Adds a segment every minute. */
   readonly hasChangeLog?: boolean;
-  /** Sets `limits.cacheFolder`. */
-  readonly hasCache?: boolean;
 }
 
 interface TaskUsage {
@@ -63,52 +46,18 @@ const CHUNKS_PER_BACKUP = 3;
 
 /** @returns the usage of each task on the last day */
 export async function countDailyRequests(scenario: Scenario): Promise<TaskUsage[]> {
-  const { days, idleDays = 0, lockDays, hasChangeLog = false, hasCache = false } = scenario;
-  const folder = mkdtempSync(path.join(tmpdir(), 'maintenance-'));
-  const redis = await RedisServer.start(await requireRedis());
-  const startMs = Math.ceil(Date.now() / DAY_MS) * DAY_MS;
-  mock.timers.enable({ apis: ['Date'], now: startMs });
-  const bucket = createMemoryStorage({
-    lockDays,
-    isVersioned: lockDays !== undefined,
-    // Node.js releases the memory of finished compressions only between two turns of the event loop.
-    send: (handle) => setImmediate().then(handle),
-    onPut: () => mock.timers.tick(1),
-  });
-  mock.method(STORAGE_BACKENDS.s3, 'open', () => Promise.resolve(bucket));
-  const { store, ring, bundle } = await newStore(bucket);
-  const maintenanceKeyFile = path.join(folder, 'maintenance.key');
-  writeFileSync(maintenanceKeyFile, encodeCredential(issueMaintenanceCredential(bundle)), { mode: 0o600 });
-  const lockParameter = lockDays === undefined ? '' : `&lock=compliance:${lockDays}d`;
-  const boot = await createServiceInfrastructure({
-    service: 'store-keeper',
-    log: createLogger({ service: 'store-keeper', level: 'error', destination: process.stderr }),
-    config: buildConfigurationFromObject({
-      redis: { url: redis.url, allowNoPersistence: true },
-      limits: hasCache ? { cacheFolder: path.join(folder, 'cache') } : {},
-      stores: {
-        main: {
-          url: `s3://bucket?region=none&endpoint=http://127.0.0.1:1${lockParameter}`,
-          maintenanceKeyFile,
-          retention: { keepHourly: 48, keepDaily: 30, keepMonthly: 12 },
-        },
-      },
-      clusters: { prod: { store: 'main', endpoints: ['127.0.0.1:1'], schedule: { cron: '0 * * * *' } } },
-    }),
-  });
-  try {
-    const cluster = clusterByName(store, ring, 'prod');
-    const runner = new ClusterTaskRunner(boot, 'main');
-    const chunk = encryptSegmentRows(cluster, NO_ROWS);
+  const { days, idleDays = 0, hasChangeLog = false } = scenario;
+  return withModelServices(scenario, async ({ startMs, bucket, owner, runTask }) => {
+    const chunk = encryptSegmentRows(owner, NO_ROWS);
     let usages: TaskUsage[] = [];
     for (let day = 0; day < days + idleDays; day++) {
       for (let hour = 0; hour < 24 && day < days; hour++) {
         const hourMs = startMs + day * DAY_MS + hour * HOUR_MS;
         mock.timers.setTime(hourMs + MINUTE_MS / 2);
-        await writeSnapshot(cluster, chunk);
+        await writeSnapshot(owner, chunk);
         for (let minute = 0; minute < 60 && hasChangeLog; minute++) {
           mock.timers.setTime(hourMs + (minute + 0.75) * MINUTE_MS);
-          await writeSegment(cluster, chunk);
+          await writeSegment(owner, chunk);
         }
       }
       mock.timers.setTime(startMs + (day + 1) * DAY_MS);
@@ -116,19 +65,13 @@ export async function countDailyRequests(scenario: Scenario): Promise<TaskUsage[
       for (const task of CLUSTER_TASKS) {
         bucket.requests.length = 0;
         const before = process.cpuUsage();
-        const data = { version: 1, store: 'main', task, folder: cluster.id, cluster: 'prod' } as const;
-        await runner.run({ data, updateData: () => Promise.resolve() }, new AbortController().signal);
+        await runTask(task);
         const { user, system } = process.cpuUsage(before);
         usages.push({ task, requests: [...bucket.requests], cpuMs: (user + system) / 1000 });
       }
     }
     return usages;
-  } finally {
-    mock.reset();
-    await boot.close();
-    await redis.stop();
-    rmSync(folder, { recursive: true });
-  }
+  });
 }
 
 async function writeSnapshot(cluster: Cluster, chunk: Uint8Array): Promise<void> {
