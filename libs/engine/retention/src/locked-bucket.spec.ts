@@ -186,6 +186,26 @@ describe('the lock period', () => {
     expect([early, ...later].filter((name) => test.storage.objects.has(name))).toEqual([early]);
   });
 
+  it('is read once, and extended without a listing unless the object has several versions', async () => {
+    await createStore(30);
+    const { summary } = await backUp();
+    for (let count = 0; count < 10; count++) await follow();
+    const { requests, objects } = test.storage;
+    await extendLocks(test.store, { ring: host.ring });
+    const segmentReads = requests.filter((each) => each.startsWith('stat followed'));
+    expect(segmentReads).toEqual([...new Set(segmentReads)]);
+    const record = snapshotRecordName(owner.id, summary.id);
+    test.storage.overwrite(record, objects.get(record)!.bytes);
+    pass(DAY);
+    requests.length = 0;
+    const { extended, until } = await extendLocks(test.store, { ring: host.ring });
+    expect(extended).toBeGreaterThan(10);
+    expect(
+      new Set(requests.filter((each) => /^list-versions (clusters|followed).*[^/]$/.test(each))),
+    ).toEqual(new Set([`list-versions ${record}`]));
+    expect(test.storage.history.get(record)!.map(({ lockedUntil }) => lockedUntil)).toEqual([until, until]);
+  });
+
   it('costs no request for each segment, and no deletion of a locked object is attempted', async () => {
     await createStore(30);
     const { summary } = await backUp();

@@ -72,7 +72,7 @@ export interface Storage {
   folders(prefix: string, options?: RequestOptions): Promise<string[]>;
 
   /** Deletes an object durably. Deleting a missing object succeeds. */
-  delete(name: string, options?: DeleteOptions): Promise<void>;
+  delete(name: string, options?: OnlyVersionOptions): Promise<void>;
 
   /** Removes the folder of a prefix if it is empty. Only file systems keep empty folders. */
   readonly removeEmptyFolder?: ((prefix: string, options?: RequestOptions) => Promise<void>) | undefined;
@@ -185,7 +185,7 @@ export interface ObjectLock {
   extend(name: string, until: Date, options?: ExtendLockOptions): Promise<void>;
 }
 
-interface ExtendLockOptions extends RequestOptions {
+interface ExtendLockOptions extends OnlyVersionOptions {
   /** The mode to use if the store's address names none. Default: `governance`. */
   readonly defaultMode?: LockTerms['mode'] | undefined;
 }
@@ -327,7 +327,7 @@ interface VersionOptions extends RequestOptions {
   readonly version?: string | undefined;
 }
 
-interface DeleteOptions extends RequestOptions {
+interface OnlyVersionOptions extends RequestOptions {
   /** The id of the object's only version, if the caller has just listed it. On S3, this saves a listing. */
   readonly onlyVersion?: string | undefined;
 }

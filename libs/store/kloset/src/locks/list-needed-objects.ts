@@ -1,4 +1,4 @@
-import { type Storage } from '@etcd-kloset/storage';
+import { type LockState, type Storage } from '@etcd-kloset/storage';
 import {
   chunkName,
   CLUSTERS_PREFIX,
@@ -36,6 +36,8 @@ export interface NeededName {
   readonly info: VersionedObject | undefined;
   /** Default: `whole`. */
   readonly share?: LockShare;
+  /** The object's lock, if it has been read already. */
+  readonly lock?: LockState | undefined;
   /** Set if the object is newer than its snapshot, and was not written again with its original bytes. */
   readonly isOverwritten?: boolean;
   /** Set for a record without any readable version, whose needed objects are therefore unknown. */

@@ -1,5 +1,5 @@
 /* Selects the objects of a change log that must stay locked. */
-import { LOCK_MARGIN_MS } from '@etcd-kloset/storage';
+import { LOCK_MARGIN_MS, type LockState } from '@etcd-kloset/storage';
 import { DAY_MS, mapConcurrently } from '@etcd-kloset/timing';
 import { listRecentSegmentSeries, listRecentSegmentsWithoutRollUp } from '../change-log/list-change-log.ts';
 import { readHeadersOfObject } from '../change-log/object-headers.ts';
@@ -27,6 +27,7 @@ const HOURS_AT_ONCE = 8;
 interface Segment extends VersionedObject {
   readonly id: string;
   readonly share: LockShare;
+  readonly lock?: LockState | undefined;
 }
 
 /**
@@ -56,7 +57,7 @@ export async function listNeededSegments(
       (days === undefined ? undefined : await sampleFirstLocks(plan, hour, days, now, signal)) ??
       withoutMergedSegments(plan, hour, signal),
   );
-  return selected.flat().map((info) => ({ name: info.name, info, share: info.share }));
+  return selected.flat().map((info) => ({ name: info.name, info, share: info.share, lock: info.lock }));
 }
 
 async function listSegmentsSince(
@@ -101,13 +102,15 @@ async function sampleFirstLocks(
     now,
   );
   const firstPeriodMs = (store.storage.lock?.requestedTerms?.days ?? days) * DAY_MS;
-  const samples = [singles[0]!, singles.at(-1)!];
-  for (const { name, modified } of samples) {
-    const until = (await tryReadLock(store, name, signal))?.until;
+  const samples: Segment[] = [];
+  for (const segment of [singles[0]!, singles.at(-1)!]) {
+    const lock = await tryReadLock(store, segment.name, signal);
+    const until = lock?.until;
     if (until === undefined || until < minimum) return undefined;
     // A bucket's default retention adds no margin.
-    const marginMs = +until - +modified - firstPeriodMs;
+    const marginMs = +until - +segment.modified - firstPeriodMs;
     if (Math.abs(marginMs) > SKEW_MS && Math.abs(marginMs - LOCK_MARGIN_MS) > SKEW_MS) return undefined;
+    samples.push({ ...segment, lock });
   }
   return [...samples, ...hour.filter(({ id }) => isMergedObjectId(id))];
 }

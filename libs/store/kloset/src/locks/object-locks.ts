@@ -123,7 +123,7 @@ async function visitLocks(
       cluster?: string,
     ): Promise<void> =>
       forEachConcurrently(objects, { atOnce: REQUEST_CONCURRENCY }, async (needed) => {
-        const state = needed.info && (await lock.getLock(needed.name, { signal }));
+        const state = needed.lock ?? (needed.info && (await lock.getLock(needed.name, { signal })));
         if (cluster !== undefined || rootFileDays === -1) addToSurvey(survey, needed, state, now);
         await visitor?.visit(
           needed,
@@ -325,7 +325,7 @@ export async function lockNeededObjects(
         return;
       }
       try {
-        await lock.extend(name, renewUntil, { signal, defaultMode });
+        await lock.extend(name, renewUntil, { signal, defaultMode, onlyVersion: info.onlyVersion });
         totals.extended++;
         noteExpiry(cluster, +renewUntil);
       } catch (error) {

@@ -221,10 +221,13 @@ export function createMemoryStorage({
         return object && isLocked(object) ? { mode: 'compliance', until: object.lockedUntil } : undefined;
       }),
     extend: (name, until, options) =>
-      request(`list-versions ${name}`, options, () => {
-        if (listVersions(name).length === 0) throw notFoundError(name);
-        for (const version of listVersions(name)) {
-          requests.push(`stat ${name}`);
+      request(`${options?.onlyVersion === undefined ? 'list-versions' : 'stat'} ${name}`, options, () => {
+        const selected = listVersions(name).filter(
+          ({ version }) => version === (options?.onlyVersion ?? version),
+        );
+        if (selected.length === 0) throw notFoundError(name);
+        for (const version of selected) {
+          if (options?.onlyVersion === undefined) requests.push(`stat ${name}`);
           if (version.lockedUntil !== undefined && version.lockedUntil >= until) continue;
           requests.push(`lock ${name}`);
           version.lockedUntil = until;

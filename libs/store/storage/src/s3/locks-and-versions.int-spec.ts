@@ -233,6 +233,20 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
       });
     });
 
+    it('is extended on a listed version, even if the object has been overwritten since', async () => {
+      await using(server.url('locked', 'listed'), async (storage) => {
+        await storage.put('a', Buffer.from('good'));
+        const onlyVersion = (await storage.versions!.list('a'))[0]!.version;
+        await overwrite('locked', 'listed/a', 'bad');
+        const until = new Date(Math.floor(Date.now() / 1000) * 1000 + DAY);
+        await storage.lock!.extend('a', until, { onlyVersion });
+        await expect(storage.delete('a', { onlyVersion })).rejects.toMatchObject({
+          code: 'storage.locked',
+          context: { until: until.toISOString() },
+        });
+      });
+    });
+
     it('is extended on more versions than fit into one request timeout', async () => {
       const { port } = new URL(server.endpoint);
       const url = server.url('locked', 'often');

@@ -32,9 +32,16 @@ export function createObjectLock(s3: S3Connection): ObjectLock {
       );
     },
 
-    async extend(name, until, { signal, defaultMode = 'governance' } = {}) {
+    async extend(name, until, { signal, defaultMode = 'governance', onlyVersion } = {}) {
       assertObjectName(name);
-      await extendLockOfAllVersions(s3, name, until, s3.address.lock?.mode ?? defaultMode, signal);
+      await extendLockOfAllVersions(
+        s3,
+        name,
+        until,
+        s3.address.lock?.mode ?? defaultMode,
+        signal,
+        onlyVersion,
+      );
     },
   };
 }
@@ -72,11 +79,15 @@ async function extendLockOfAllVersions(
   until: Date,
   requestedMode: LockTerms['mode'],
   signal: AbortSignal | undefined,
+  onlyVersion: string | undefined,
 ): Promise<void> {
   const key = s3.address.prefix + name;
   const runLockExtensionRequest = <T>(work: (abortSignal: AbortSignal) => Promise<T>): Promise<T> =>
     s3.request(`extend the lock of ${name}`, signal, 0, work);
-  const versionIds = await runLockExtensionRequest((abortSignal) => listVersionIds(s3, key, abortSignal));
+  const versionIds =
+    onlyVersion !== undefined
+      ? [onlyVersion]
+      : await runLockExtensionRequest((abortSignal) => listVersionIds(s3, key, abortSignal));
   if (versionIds.length === 0) {
     throw notFoundError(name);
   }
