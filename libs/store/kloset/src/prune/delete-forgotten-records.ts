@@ -1,5 +1,5 @@
 import { forEachConcurrently } from '@etcd-kloset/timing';
-import { markerName, snapshotRecordName } from '../format/object-names.ts';
+import { clusterPrefix, markerName, snapshotRecordName } from '../format/object-names.ts';
 import { buildDeletionEntryForRecord } from '../pending-deletion/deletion-lists.ts';
 import { announceByDeletingIdleFlag, filterDeletableWithoutNewList } from './full-store.ts';
 import { type PruneListing } from './list-for-prune.ts';
@@ -24,6 +24,11 @@ export async function deleteForgottenRecords(
   });
   // A locked record is not announced, or every `pin` and undo would have to wait for this prune.
   let remainingIds = await run.deleter.withoutLocked(removableIds, (id) => listing.record.get(id)!);
+  const { id: clusterId } = run.cluster;
+  await run.deleter.listVersionsOf(
+    remainingIds.flatMap((id) => [snapshotRecordName(clusterId, id), markerName(clusterId, 'forgotten', id)]),
+    clusterPrefix(clusterId),
+  );
   while (remainingIds.length > 0) {
     const remainingIdSet = new Set(remainingIds);
     const isNeededByOtherRecords = run.needs.createIsNeededPredicate(

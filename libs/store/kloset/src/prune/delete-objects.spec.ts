@@ -419,3 +419,45 @@ it('a lock that only the deletion reveals is a wait, and no failure', async () =
     waiting: [{ why: 'locked', objects: 1, bytes, from: atHour(9) }],
   });
 });
+
+describe('many deletions in a versioned bucket', () => {
+  let ids: string[];
+  const listOwnListings = (): string[] =>
+    store.storage.requests
+      .splice(0)
+      .filter((request) => /^list-versions .*\/(snapshots|forgotten|chunks)\/./.test(request));
+
+  beforeEach(async () => {
+    store = await StoreToPrune.create({ isVersioned: true });
+    ids = [];
+    for (const number of range(20)) ids.push(await store.at(number).backUp(number));
+    await store.at(21).backUp(21);
+    await store.forget(...ids);
+  });
+
+  it('leave no version, and only an object with several needs its own listing', async () => {
+    const [record, chunk] = [store.list(`snapshots/${ids[3]!}`)[0]!, store.list('/chunks/')[5]!];
+    for (const name of [record, chunk]) store.storage.overwrite(name, store.storage.objects.get(name)!.bytes);
+    expect((await store.at(22).prune()).removed).toEqual(ids);
+    expect(listOwnListings()).toEqual([`list-versions ${record}`]);
+    await store.at(70).prune();
+    expect(listOwnListings()).toEqual([`list-versions ${chunk}`]);
+    expect(
+      [...store.storage.history.keys()].filter((name) => /\/(snapshots|forgotten|chunks)\//.test(name)),
+    ).toHaveLength(2);
+  });
+
+  it('keep the chunks of a record that was written again after its version was listed', async () => {
+    const record = snapshotRecordName(store.cluster.id, ids[0]!);
+    const { bytes } = store.storage.objects.get(record)!;
+    store.intercept = (request) => {
+      if (!/^put .*\/doomed\//.test(request)) return undefined;
+      store.storage.lose(record);
+      store.storage.overwrite(record, bytes);
+      store.intercept = () => undefined;
+      return undefined;
+    };
+    for (const hour of [21, 70, 120]) await store.at(hour).prune();
+    expect([store.has(record), store.listChunks()]).toEqual([true, [1, 21]]);
+  });
+});

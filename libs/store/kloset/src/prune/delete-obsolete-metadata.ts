@@ -28,6 +28,8 @@ export async function deleteObsoleteMetadata(
   const orphanedMarkerNames = (['forgotten', 'pinned', 'incomplete'] as const).flatMap((kind) =>
     markers[kind]
       .filter((id) => !existingSnapshotIds.has(id))
+      // That marker was handled together with its record.
+      .filter((id) => kind !== 'forgotten' || !run.deletedSnapshotIds.includes(id))
       .map((id) => markerName(run.cluster.id, kind, id)),
   );
   const restoredOriginalDigests = await findRestoredOriginals(

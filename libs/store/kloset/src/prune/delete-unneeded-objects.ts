@@ -1,6 +1,6 @@
 import { DAY_MS, forEachConcurrently } from '@etcd-kloset/timing';
 import { getMinimumStorageDays } from '@etcd-kloset/storage';
-import { chunkName, tableName } from '../format/object-names.ts';
+import { chunkName, clusterPrefix, tableName } from '../format/object-names.ts';
 import { type NeededObject } from '../format/snapshot-map.ts';
 import { getDeletionTimings, readStoreClock } from '../store/store.ts';
 import { putDeletionList } from '../pending-deletion/deletion-lists.ts';
@@ -28,6 +28,10 @@ export async function deleteDueObjects(run: PruneRun, listing: PruneListing, now
     name: getObjectName(run, object),
     size: object.size,
   }));
+  await run.deleter.listVersionsOf(
+    objectsLeftToDelete.map((object) => getObjectName(run, object)),
+    clusterPrefix(run.cluster.id),
+  );
   while (objectsLeftToDelete.length > 0) {
     if (!(await run.isAnnouncementFresh())) await run.announceDeletions([]);
     const refreshedAt = await readStoreClock(run.cluster.store);

@@ -120,6 +120,37 @@ describe('an expired segment with a lock', () => {
     },
   );
 
+  it('is found among the first, the last and the latest upload of its hour, whose other segments need no request', async () => {
+    for (const [lockedIndex, remaining] of [
+      [undefined, []],
+      [0, [0, 1, 2, 3, 4, 5]],
+      [2, [2, 3, 4, 5]],
+      [5, [5]],
+    ] as const) {
+      store = await StoreToPrune.create({ lockDays: 1 });
+      const ids = await followAt(1, 1.1, 1.3, 1.4, 1.5);
+      ids.splice(2, 0, await store.at(3).follow(idAt(1.2)));
+      if (lockedIndex !== undefined) store.lock(ids[lockedIndex]!, NOW + 1);
+      store.storage.requests.length = 0;
+      await store.at(NOW).prune(EXPIRE_ALL);
+      expect(listRemaining(ids)).toEqual(remaining);
+      const lockReads = store.storage.requests.filter((request) => request.startsWith('stat followed/'));
+      expect(lockReads).toHaveLength(lockedIndex === undefined ? 3 : 3 + ids.length);
+    }
+  });
+
+  it('that was set by hand inside an hour stays, and is reported as waiting', async () => {
+    store = await StoreToPrune.create({ lockDays: 1 });
+    const ids = await followAt(1, 1.1, 1.2);
+    store.lock(ids[1]!, 9000);
+    const { waiting, stopped } = await store.at(NOW).prune(EXPIRE_ALL);
+    expect([listRemaining(ids), waiting, stopped]).toMatchObject([
+      [1],
+      [{ why: 'locked', objects: 1, from: atHour(9000) }],
+      undefined,
+    ]);
+  });
+
   it("is compared with the store's own lock if only the bucket has a period", async () => {
     store = await StoreToPrune.create({ lockDays: 1 });
     const ids = await followAt(1, 2);

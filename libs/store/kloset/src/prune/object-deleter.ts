@@ -1,11 +1,14 @@
-import { isStorageError, type LockState, type ObjectInfo } from '@etcd-kloset/storage';
-import { isObjectError, type KlosetStoreError } from '../errors.ts';
+import { type HistoryOptions, isStorageError, type LockState, type ObjectInfo } from '@etcd-kloset/storage';
+import { ignoreObjectError, isObjectError, type KlosetStoreError } from '../errors.ts';
 import { getDeletionTimings, type Store } from '../store/store.ts';
 import { notDeletedError } from './prune-errors.ts';
 import { mapConcurrently } from '@etcd-kloset/timing';
 import { tryReadLock, usesObjectLocks } from '../locks/lock-schedule.ts';
+import { findOnlyVersion } from '../locks/stored-versions.ts';
 
 const READ_CONCURRENCY = 16;
+/** For fewer deletions, a listing of their whole folder may take more requests than it saves. */
+const MIN_DELETIONS_PER_LISTING = 16;
 
 export interface Amount {
   readonly objects: number;
@@ -34,6 +37,7 @@ export class ObjectDeleter {
   readonly #options: RemovalOptions;
   readonly #onFailure: (error: KlosetStoreError) => void;
   readonly #postponedByReason = new Map<DeferredDeletions['why'], Omit<DeferredDeletions, 'why'>>();
+  readonly #onlyVersions = new Map<string, string>();
   #usesLocks: Promise<boolean> | undefined;
   #freed: Amount = { objects: 0, bytes: 0 };
 
@@ -75,17 +79,37 @@ export class ObjectDeleter {
     return items.filter((_, index) => locks[index] === undefined);
   }
 
+  /**
+   * Finds the versions of objects that are about to be deleted. On S3, each deletion would otherwise need its own listing.
+   * A version that is written after this call is not deleted.
+   */
+  async listVersionsOf(
+    names: readonly string[],
+    prefix: string,
+    range?: Pick<HistoryOptions, 'after' | 'limit'>,
+  ): Promise<void> {
+    const { dryRun, signal } = this.#options;
+    const listHistory = this.#store.storage.versions?.history;
+    this.#onlyVersions.clear();
+    if (listHistory === undefined || dryRun || names.length < MIN_DELETIONS_PER_LISTING) return;
+    const nameSet = new Set(names);
+    const filter: HistoryOptions['filter'] = ({ name }) => nameSet.has(name);
+    const options = { ...(range ?? { filter }), signal };
+    for (const history of (await ignoreObjectError(listHistory(prefix, options), signal)) ?? []) {
+      const version = findOnlyVersion(history);
+      if (version !== undefined && filter(history)) this.#onlyVersions.set(history.name, version);
+    }
+  }
+
   /** @returns false if the storage refused the deletion or did not finish it in time */
-  async tryDelete(
-    name: string,
-    info: { readonly size: number } | undefined,
-    onlyVersion?: string,
-  ): Promise<boolean> {
+  async tryDelete(name: string, info: { readonly size: number } | undefined): Promise<boolean> {
     const { dryRun, signal } = this.#options;
     signal?.throwIfAborted();
     if (dryRun) return true;
     const store = this.#store;
     const timeoutSignal = AbortSignal.timeout(getDeletionTimings(store).maxListingAgeMs);
+    const onlyVersion = this.#onlyVersions.get(name);
+    this.#onlyVersions.delete(name);
     try {
       await store.storage.delete(name, {
         onlyVersion,

@@ -1,6 +1,12 @@
 import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
-import { ignoreObjectError, isObjectError } from '../errors.ts';
-import { changeLogObjectName, parseIdTime, STORE_FILE } from '../format/object-names.ts';
+import { isObjectError } from '../errors.ts';
+import {
+  changeLogObjectName,
+  getIdHourPrefix,
+  isMergedObjectId,
+  parseIdTime,
+  STORE_FILE,
+} from '../format/object-names.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
 import { withoutSupersededIndexes } from '../change-log/header-index.ts';
 import {
@@ -24,10 +30,10 @@ import { MAX_RENEWAL_MS } from '../locks/lock-schedule.ts';
 import { isChangeLogNeededAt, type NeededChangeLog } from '../change-log/needed-change-log.ts';
 import { type PruneDecision } from './prune-decision.ts';
 import { withExpiryRecords } from './expiry-records.ts';
-import { LOCK_MARGIN_MS } from '@etcd-kloset/storage';
+import { LOCK_MARGIN_MS, type LockState } from '@etcd-kloset/storage';
 
 const DELETE_CONCURRENCY = 16;
-const VERSIONS_PER_LISTING = 8 * DELETE_CONCURRENCY;
+const VERSIONS_PER_LISTING = 32 * DELETE_CONCURRENCY;
 
 interface Options {
   /** The store's time. */
@@ -157,22 +163,36 @@ async function takeUntilFirstLock(
       ? +((await deleter.readLock(STORE_FILE))?.until ?? now)
       : +now + lockDays * 86_400_000 + LOCK_MARGIN_MS;
   const unlocked: ListedSegment[] = [];
-  for (let offset = 0; offset < oldestFirst.length; offset += DELETE_CONCURRENCY) {
-    const batch = oldestFirst.slice(offset, offset + DELETE_CONCURRENCY);
-    const locks = await mapConcurrently(batch, DELETE_CONCURRENCY, ({ id }) =>
+  const readLocks = (objects: readonly ListedSegment[]): Promise<(LockState | undefined)[]> =>
+    mapConcurrently(objects, DELETE_CONCURRENCY, ({ id }) =>
       deleter.readLock(changeLogObjectName(cluster.id, id)),
     );
-    for (const [index, lock] of locks.entries()) {
-      if (lock === undefined) unlocked.push(batch[index]!);
+  for (const hour of Map.groupBy(oldestFirst, ({ id }) => getIdHourPrefix(id)).values()) {
+    const isUnlocked = (await readLocks(selectLockSamples(hour))).every((lock) => lock === undefined);
+    const locks = isUnlocked ? [] : await readLocks(hour);
+    for (const [index, object] of hour.entries()) {
+      const lock = locks[index];
+      if (lock === undefined) unlocked.push(object);
       else if (+(lock.until ?? Infinity) > storeLockEndMs + 2 * MAX_RENEWAL_MS)
-        deleter.recordPostponed('locked', [batch[index]!], lock.until);
+        deleter.recordPostponed('locked', [object], lock.until);
       else {
-        deleter.recordPostponed('locked', oldestFirst.slice(offset + index), lock.until);
+        deleter.recordPostponed('locked', oldestFirst.slice(oldestFirst.indexOf(object)), lock.until);
         return unlocked;
       }
     }
   }
   return unlocked;
+}
+
+/**
+ * First locks end in the order of the uploads, and an extension covers consecutive segments. The other objects of an hour
+ * therefore have no later lock than these, unless it was set by hand. The storage then refuses that deletion, as with a hold.
+ */
+function selectLockSamples(hour: readonly ListedSegment[]): ListedSegment[] {
+  const singles = hour.filter(({ id }) => !isMergedObjectId(id));
+  const lastUploaded = singles.toSorted((a, b) => +a.modified - +b.modified).at(-1);
+  const samples = new Set([singles[0], singles.at(-1), lastUploaded]);
+  return hour.filter((each) => samples.has(each) || isMergedObjectId(each.id));
 }
 
 /** An index is obsolete if its period has no segments, or if an index that is an hour old has superseded it. */
@@ -216,17 +236,21 @@ async function tryDeleteInBatches(
   deleter: ObjectDeleter,
   onRemoved: (object: ListedSegment) => void = () => undefined,
 ): Promise<boolean> {
-  let onlyVersions: ReadonlyMap<string, string> = new Map();
   for (let offset = 0; offset < objects.length; offset += DELETE_CONCURRENCY) {
-    if (offset % VERSIONS_PER_LISTING === 0)
-      onlyVersions = await listOnlyVersions(cluster, objects.slice(offset, offset + VERSIONS_PER_LISTING));
+    if (offset % VERSIONS_PER_LISTING === 0) {
+      const names = objects
+        .slice(offset, offset + VERSIONS_PER_LISTING)
+        .map(({ id }) => changeLogObjectName(cluster.id, id));
+      const range = { after: names[0]!.slice(0, -1), limit: names.length + 4 };
+      await deleter.listVersionsOf(names, changeLogObjectName(cluster.id, ''), range);
+    }
     let deletedCount = 0;
     await forEachConcurrently(
       objects.slice(offset, offset + DELETE_CONCURRENCY),
       { atOnce: DELETE_CONCURRENCY },
       async (object) => {
         const name = changeLogObjectName(cluster.id, object.id);
-        if (!(await deleter.tryDelete(name, object, onlyVersions.get(name)))) return;
+        if (!(await deleter.tryDelete(name, object))) return;
         deletedCount++;
         onRemoved(object);
       },
@@ -237,29 +261,4 @@ async function tryDeleteInBatches(
     return false;
   }
   return true;
-}
-
-/**
- * Returns the version id of each object that has only one. One listing serves many neighbouring objects, whose deletions
- * would each need their own.
- */
-async function listOnlyVersions(
-  { store, id }: Cluster,
-  objects: readonly ListedSegment[],
-): Promise<Map<string, string>> {
-  const listHistory = store.storage.versions?.history;
-  if (listHistory === undefined || objects.length < DELETE_CONCURRENCY) return new Map();
-  const after = changeLogObjectName(id, objects[0]!.id).slice(0, -1);
-  const histories = await ignoreObjectError(
-    listHistory(changeLogObjectName(id, ''), { after, limit: objects.length + 4 }),
-  );
-  return new Map(
-    histories
-      // A bucket without versioning reports the version `null`, and deletes without a listing anyway.
-      ?.filter(
-        ({ versions, deletions }) =>
-          versions.length === 1 && deletions.length === 0 && versions[0]!.version !== 'null',
-      )
-      .map(({ name, versions }) => [name, versions[0]!.version]),
-  );
 }

@@ -24,8 +24,8 @@ const MAX_BYTES = 8 * 1024 * 1024;
 const READ_CONCURRENCY = 16;
 
 /**
- * Writes a checkpoint if the newest one lacks many objects, or differs from any. It takes only journal entries
- * from the earlier checkpoint, because their names verify them, so a forged copy does not spread.
+ * Writes a checkpoint if the newest one lacks many objects, or differs from any. It takes a copy from the earlier
+ * checkpoint only if the name or this prune's own reading verifies it, so a forged copy does not spread.
  *
  * @param folderObjects a listing of the cluster's folder
  * @throws StorageError; the signal's reason
@@ -46,7 +46,7 @@ export async function writeCheckpointIfDue(
     await mapConcurrently(originals, READ_CONCURRENCY, async (original) => {
       const copy = previous?.copies.get(original.name);
       const isCurrent = copy?.size === original.size && copy.modified === +original.modified;
-      return isCurrent && isIntactJournalCopy(copy)
+      return isCurrent && (isIntactJournalCopy(copy) || (await matchesCachedObject(cluster, copy)))
         ? copy
         : ignoreObjectError(readCopy(cluster, original, signal), signal);
     })
@@ -54,6 +54,17 @@ export async function writeCheckpointIfDue(
   const newCopies = copies.filter((copy) => !isDeepStrictEqual(copy, previous?.copies.get(copy.name)));
   if (newCopies.length >= MIN_SAVED_REQUESTS || newCopies.some(({ name }) => previous?.copies.has(name)))
     await appendJournalEntry(cluster, CHECKPOINT_ENTRY, { objects: copies });
+}
+
+/** The prune has read each marker through its cache, and a lock keeps hundreds of them. */
+async function matchesCachedObject(
+  { store }: Cluster,
+  { name, size, content }: CheckpointCopy,
+): Promise<boolean> {
+  return (
+    parseObjectName(name).kind === 'forgotten' &&
+    (await store.cache?.get(name, size))?.toString('base64') === content
+  );
 }
 
 /** No reader needs the summary of a forgotten snapshot. */

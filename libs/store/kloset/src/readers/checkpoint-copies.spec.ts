@@ -10,6 +10,7 @@ import { putRecord } from '../spec-support/forged-objects.ts';
 import { forgeCheckpoint } from '../testing/forge-checkpoint.ts';
 import { createMemoryStorage, type MemoryStorage } from '../testing/memory-storage.ts';
 import { newStore } from '../testing/new-store.ts';
+import { withMemoryCache } from '../store/memory-cache.ts';
 import { chooseAndConfirmRestorePoint } from './confirm-restore-point.ts';
 import { withReadMemo } from './reader-handles.ts';
 
@@ -66,6 +67,20 @@ describe('a checkpoint', () => {
     const { name } = (await readNewestCheckpoint(cluster))!;
     await pruneForgotten(cluster.store, cluster.ring);
     expect(await readNewestCheckpoint(cluster)).toMatchObject({ name });
+  });
+
+  it('costs a prune no second read of a marker, and a forged copy is still replaced', async () => {
+    const [name, other] = ids.slice(0, 2).map((id) => markerName(cluster.id, 'forgotten', id)) as [
+      string,
+      string,
+    ];
+    await forgeCheckpoint(cluster, name, await storage.get(other));
+    storage.requests.length = 0;
+    await pruneForgotten(withMemoryCache(cluster.store), cluster.ring);
+    expect(storage.requests.filter((request) => request === `get ${other}`)).toHaveLength(1);
+    expect((await readNewestCheckpoint(cluster))!.copies.get(name)!.content).toBe(
+      (await storage.get(name)).toString('base64'),
+    );
   });
 
   it('changes no result if it is corrupt or lost', async () => {
