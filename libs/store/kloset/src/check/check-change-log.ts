@@ -1,6 +1,12 @@
 import { formatCountWithNoun } from '@etcd-kloset/errors';
 import { ignoreObjectError } from '../errors.ts';
-import { getIdSuffix, changeLogObjectName, getSegmentId } from '../format/object-names.ts';
+import {
+  getIdSuffix,
+  changeLogObjectName,
+  changeLogPrefix,
+  getSegmentId,
+  isMergedObjectId,
+} from '../format/object-names.ts';
 import { decodeRowsPayload } from '../format/rows-payload-reader.ts';
 import { openChunk } from '../objects/chunk-object.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';
@@ -15,9 +21,9 @@ import {
 } from '../change-log/change-log-holes.ts';
 import { recordsEtcdHistory } from '../change-log/history-evidence.ts';
 import { decodeUnrevokedHeaders, readHeadersOfObject } from '../change-log/object-headers.ts';
-import { digestIndexEntry, toIndexEntry } from '../change-log/header-index.ts';
+import { digestIndexEntry, toIndexEntry, withoutSupersededIndexes } from '../change-log/header-index.ts';
 import { listAllChangeLogObjects, type ListedSegment } from '../change-log/list-change-log.ts';
-import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
+import { readSegmentOutlines, type SegmentOutline } from '../change-log/segment-header-summaries.ts';
 import { getObjectMagic, sortUniqueById } from '../change-log/segment-objects.ts';
 import { decodeAndVerifySegments, readChunksOfSegments } from '../change-log/segment-rows.ts';
 import {
@@ -33,6 +39,7 @@ import { listDeletedSegments } from './list-store-contents.ts';
 import { checkHeaderIndexes } from './check-header-indexes.ts';
 import { isIndexId } from '../format/change-log-names.ts';
 import { decodeHeader } from '../objects/header.ts';
+import { ListingMirror } from '../store/listing-mirror.ts';
 
 /** The fields of a header that show how segments follow each other. */
 type CheckedSegment = LinkedSegment &
@@ -51,6 +58,11 @@ interface MeasuredChangeLog {
   /** Undefined if a prune has changed the objects while they were read. */
   readonly losses: readonly ChangeLogHole<LossAnchor>[] | undefined;
   readonly extents: readonly ChangeLogExtent[];
+}
+
+interface CheckedHeaders extends Partial<MeasuredChangeLog> {
+  readonly suspectsLoss: boolean;
+  readonly outlines?: readonly SegmentOutline[];
 }
 
 /**
@@ -76,15 +88,13 @@ export async function checkChangeLog(
   const deletedSegments = new Set(listDeletedSegments(clusterId, check.removed));
   const allObjects = sortUniqueById([...existingObjects, ...deletedSegments]);
   const mustReadAllObjects = check.mustReadChangeLog() || allObjects.length === 0;
-  const indexed = mustReadAllObjects
+  const headers = mustReadAllObjects
     ? undefined
-    : await checkIndexedHeaders(check, snapshots, recordedExtents);
-  const shouldReadAllObjects = mustReadAllObjects || indexed?.suspectsLoss === true;
-  // A partial check selects segments by the random suffix of their id, which is evenly distributed like a digest.
-  const objectsToRead = allObjects.filter(
-    (each) =>
-      shouldReadAllObjects || deletedSegments.has(each) || check.shouldReadObject(getIdSuffix(each.id)),
-  );
+    : await checkHeaders(check, existingObjects, snapshots, recordedExtents);
+  const objectsToRead =
+    mustReadAllObjects || headers?.suspectsLoss === true
+      ? allObjects
+      : sortUniqueById([...selectShare(check, existingObjects, headers?.outlines ?? []), ...deletedSegments]);
   const objectsToReadSet = new Set(objectsToRead);
   for (const listedObject of allObjects)
     if (!objectsToReadSet.has(listedObject)) report.countSkippedObject(listedObject.size);
@@ -154,7 +164,7 @@ export async function checkChangeLog(
   const isAllDecoded = segmentObjects.every(({ id }) => decodedObjectIds.has(id));
   const { losses, extents }: Partial<MeasuredChangeLog> =
     objectsToRead.length < allObjects.length
-      ? { ...indexed }
+      ? { ...headers }
       : {
           losses: await reportLossesAndGaps(
             check,
@@ -176,22 +186,48 @@ export async function checkChangeLog(
 }
 
 /**
+ * Selects objects by the random suffix of their id, which is evenly distributed like a digest. A share leaves out the
+ * originals of merged segments and the superseded indexes: no reader uses them, and only a lock keeps prune from deleting them.
+ */
+function selectShare(
+  { shouldReadObject }: ClusterCheck,
+  objects: readonly ListedSegment[],
+  outlines: readonly SegmentOutline[],
+): readonly ListedSegment[] {
+  const share = objects.filter(({ id }) => shouldReadObject(getIdSuffix(id)));
+  if (share.length === objects.length) return share;
+  const currentIndexes = new Set(withoutSupersededIndexes(objects.filter(({ id }) => isIndexId(id))));
+  const mergedIds = new Set(
+    outlines.flatMap(({ id, chunkLocation }) => (isMergedObjectId(chunkLocation.object) ? id : [])),
+  );
+  return share.filter((each) => (isIndexId(each.id) ? currentIndexes.has(each) : !mergedIds.has(each.id)));
+}
+
+/**
  * A partial check reads only some objects, which cannot reveal a missing segment. It therefore looks for losses in the
- * indexed headers.
+ * headers of all segments.
  *
  * @returns undefined for any other check
  */
-async function checkIndexedHeaders(
+async function checkHeaders(
   { cluster, options: { reads: readScope, signal } }: ClusterCheck,
+  listed: readonly ListedSegment[],
   snapshots: readonly SnapshotExtent[],
   recordedExtents: readonly ChangeLogExtent[],
-): Promise<({ readonly suspectsLoss: boolean } & Partial<MeasuredChangeLog>) | undefined> {
+): Promise<CheckedHeaders | undefined> {
   if (cluster === undefined || typeof readScope !== 'object') return undefined;
-  const outlines = await ignoreObjectError(readSegmentOutlines(cluster, new Date(1), signal), signal);
+  const mirror = new ListingMirror(cluster.store.storage);
+  mirror.addListing(
+    changeLogPrefix(cluster.id),
+    listed.map(({ id, size, modified }) => ({ name: changeLogObjectName(cluster.id, id), size, modified })),
+  );
+  const listedCluster = { ...cluster, store: { ...cluster.store, storage: mirror.storage } };
+  const outlines = await ignoreObjectError(readSegmentOutlines(listedCluster, new Date(1), signal), signal);
   if (outlines === undefined) return { suspectsLoss: true };
   const losses = await findChangeLogLosses(cluster, outlines, snapshots, recordedExtents);
   return {
     suspectsLoss: losses.some(({ isAcknowledged }) => !isAcknowledged),
+    outlines,
     losses,
     extents: measureChangeLog(outlines),
   };

@@ -29,7 +29,13 @@ export async function checkNewestCheckpoint(
   const isWrong = async (copy: CheckpointCopy): Promise<boolean> => {
     const { name, size, modified, content, epoch } = copy;
     const { kind, cluster: clusterId } = parseObjectName(name);
-    if (kind === 'unknown' || clusterId !== cluster.id || isIntactJournalCopy(copy)) return false;
+    if (
+      kind === 'unknown' ||
+      clusterId !== cluster.id ||
+      isIntactJournalCopy(copy) ||
+      check.skipsMarker(name)
+    )
+      return false;
     const maxBytes = Math.min(size, MAX_RECORD_BYTES);
     const expected =
       check.readContents.get(name) ??

@@ -6,6 +6,7 @@ import {
   clusterPrefix,
   clusterConfigObjectName,
   deletionListName,
+  getIdSuffix,
   type MarkerKind,
   markerName,
   damageNoteName,
@@ -121,6 +122,15 @@ export async function checkCluster(
       (options.reads === 'noted'
         ? knownDamage.lost.has(digest)
         : isDigestInReadRange(digestRangeToRead, digest)),
+    skipsMarker(name) {
+      const { kind, id: snapshotId } = parseObjectName(name);
+      return (
+        kind === 'forgotten' &&
+        typeof options.reads === 'object' &&
+        (newestReport?.problems ?? 0) === 0 &&
+        !isDigestInReadRange(digestRangeToRead, getIdSuffix(snapshotId))
+      );
+    },
     mustReadChangeLog: () =>
       options.reads === 'noted' ||
       // A digest in a damage note that is not a listed chunk or table may belong to a segment.
@@ -260,7 +270,11 @@ async function checkMetadataObjects(check: ClusterCheck, knownDamage: KnownDamag
   for (const [kind, ids] of Object.entries(listing.markers) as [MarkerKind, readonly string[]][]) {
     // Only a full check reads the reports, because they are numerous and no snapshot depends on them.
     if (kind === 'report' && !isFullCheck) continue;
-    const markerNamesById = new Map(ids.map((each) => [each, markerName(id, kind, each)]));
+    const markerNamesById = new Map(
+      ids
+        .map((each) => [each, markerName(id, kind, each)] as const)
+        .filter(([, name]) => !check.skipsMarker(name)),
+    );
     await checkSmallObjects(check, 'KLM', markerNamesById, (each, bytes) => {
       const marker =
         cluster !== undefined

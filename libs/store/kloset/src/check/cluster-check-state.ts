@@ -28,6 +28,11 @@ export interface ClusterCheck {
   /** Whether a chunk or table is to be read, by its digest. */
   readonly shouldReadObject: (digest: string) => boolean;
   /**
+   * Whether an object is a `forgotten` marker outside the share of a partial check. A lock keeps hundreds of them, and a
+   * corrupt one only keeps its snapshot. After a problem, all are read, because `status` reads only the newest report.
+   */
+  readonly skipsMarker: (name: string) => boolean;
+  /**
    * Whether a partial check reads the whole change log. Damage notes do not name change-log objects, so a repair must read
    * all of them. So must a check after one that found damage there, because `status` reads only the newest report.
    */

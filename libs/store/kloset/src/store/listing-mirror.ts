@@ -33,6 +33,11 @@ export class ListingMirror {
     this.storage = this.#createStorage();
   }
 
+  /** Adopts a listing of a whole folder that the caller has made. */
+  addListing(prefix: string, objects: readonly ObjectInfo[]): void {
+    this.listings.set(prefix, { after: prefix, objects });
+  }
+
   clear(): void {
     this.listings.clear();
     this.answers.clear();
