@@ -61,6 +61,11 @@ export async function readChangeLogPosition(cluster: Cluster, now: Date): Promis
   };
 }
 
+/** Whether a follower that has kept its pace has stored more objects since a reading than {@link advanceChangeLog} accepts. */
+export function expectsTooManyObjects({ objects }: ChangeLogPosition, elapsedMs: number): boolean {
+  return (objects.length * elapsedMs) / WATCHED_MS > MAX_NEW_OBJECTS;
+}
+
 /** @returns undefined if the cluster must be read again */
 export async function advanceChangeLog(
   cluster: Cluster,

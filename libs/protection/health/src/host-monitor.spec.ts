@@ -107,6 +107,14 @@ async function runRound(previous?: ProblemList): Promise<string[]> {
   return listCodes(await readStatusOnHost(cluster, readingFile, { ...getOptions(), previous }));
 }
 
+it('a round after an hour of segments reads the whole cluster at once, without first looking for changes', async () => {
+  await follow(60);
+  await runRound();
+  await follow(60);
+  await runRound();
+  expect(storage.requests.filter((request) => request.startsWith('list journal/'))).toHaveLength(1);
+});
+
 const newestChunk = (): string => chunkName(cluster.id, snapshots.at(-1)!.digest);
 
 const FAULTS: Record<string, () => unknown> = {

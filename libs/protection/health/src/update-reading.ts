@@ -36,6 +36,7 @@ import { type ObjectInfo } from '@etcd-kloset/storage';
 import {
   advanceChangeLog,
   type ChangeLogPosition,
+  expectsTooManyObjects,
   findLastStoredMs,
   readChangeLogPosition,
 } from './change-log-position.ts';
@@ -202,6 +203,7 @@ async function advance(
   if (hasRecentDeletion && problems.some(({ code }) => code === 'etcd.mass-deletion')) return undefined;
   // The problem `etcd.data-lost` names the last write before the loss. A delayed follower can still store a newer one.
   if (stored.dataLoss !== undefined) return undefined;
+  if (expectsTooManyObjects(previous.changeLog, +now - +previous.checkedAt)) return undefined;
   const entries = await listJournal(cluster, { since: journal.since });
   options.onJournalListed?.(entries);
   if (digestJournal(entries) !== journal.digest) return undefined;
