@@ -26,7 +26,7 @@ const DEFAULT_BENCHES = [
   'ageing',
   'maintenance',
 ];
-// The other benchmarks run only when named, because they need a kube-apiserver, Chromium or root.
+// The other benchmarks run only when named, because they need a kube-apiserver, Chromium, root or half an hour.
 const BENCHES = [
   ...DEFAULT_BENCHES,
   'recovery',
@@ -36,6 +36,7 @@ const BENCHES = [
   'memory',
   'revert',
   'revert-list',
+  'requests',
 ];
 const [first, ...rest] = process.argv.slice(2);
 const selected = BENCHES.find((name) => name === first);

@@ -3,6 +3,7 @@
  *
  *   npm run bench -- requests [--days=42] [--host-files=30] [--cache] [--details]
  *
+ * The 42 days take about half an hour and several gigabytes of memory.
  * `--cache` sets `limits.cacheFolder`. `--details` prints the totals of every day, and the last day's requests by folder.
  */
 import { formatCounts, priceRequests } from './ageing/meter.ts';
