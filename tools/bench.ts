@@ -1,7 +1,7 @@
 /**
  * Measures speed and size, and compares them with other tools in the same run:
  *
- *   npm run bench [-- engine|services|incremental|follow|load|point-in-time|storage|disk|life|look|features|api-restore|ageing|maintenance|recovery|console|fleet|controller|memory|revert|revert-list] [options]
+ *   npm run bench [-- engine|services|incremental|follow|load|point-in-time|storage|disk|life|look|features|api-restore|ageing|maintenance|recovery|console|fleet|controller|memory|revert|revert-list|requests] [options]
  *
  * Absolute timings vary between runs, so rely on the ratios.
  */
