@@ -47,7 +47,10 @@ const META = {
 };
 
 /** Writes a complete snapshot, as a backup would. */
-export async function putSnapshot(testStore: TestStore, options: PutSnapshotOptions): Promise<SnapshotParts> {
+export async function putSnapshot(
+  testStore: Pick<TestStore, 'store' | 'ring'>,
+  options: PutSnapshotOptions,
+): Promise<SnapshotParts> {
   const { store, ring } = testStore;
   const cluster = clusterByName(store, ring, options.cluster);
   await ensureClusterConfigObject(cluster, options.cluster, [], options.time);
