@@ -1,7 +1,7 @@
 /**
  * Measures speed and size, and compares them with other tools in the same run:
  *
- *   npm run bench [-- engine|services|incremental|follow|load|point-in-time|storage|disk|life|look|features|api-restore|ageing|maintenance|recovery|console|fleet|controller|memory|revert|revert-list|requests] [options]
+ *   npm run bench [-- engine|services|incremental|backlog|follow|load|point-in-time|storage|disk|life|look|features|api-restore|ageing|maintenance|recovery|console|fleet|controller|memory|revert|revert-list|requests] [options]
  *
  * Absolute timings vary between runs, so rely on the ratios.
  */
@@ -14,6 +14,7 @@ const DEFAULT_BENCHES = [
   'engine',
   'services',
   'incremental',
+  'backlog',
   'follow',
   'load',
   'point-in-time',

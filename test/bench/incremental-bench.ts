@@ -5,7 +5,7 @@
  *   npm run bench -- incremental [--hours=4] [--megabytes=400] [--etcd=3.5]
  */
 import { spawn, spawnSync } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { connectEtcd } from '@etcd-kloset/etcd';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
@@ -19,6 +19,7 @@ import {
   requireEtcd,
 } from '@etcd-kloset/testing';
 import { makeTestStore } from '../e2e/support/test-store.ts';
+import { readCpuMs } from './etcd-burden.ts';
 import { followDuring, type FollowerCost } from './follow-during.ts';
 import { median } from './measured-run.ts';
 import { formatMegabytes, numberOption, printMeasurement } from './report.ts';
@@ -248,10 +249,4 @@ function formatKind({ summary }: MadeCost): string {
 
 function formatCost({ ms, own, served, received }: Cost): string {
   return `${Math.round(ms)} ms, CPU ${Math.round(own)} ms and ${Math.round(served)} ms of etcd, ${formatMegabytes(received)}`;
-}
-
-/** The CPU time that a process has used. Linux counts it in hundredths of a second. */
-function readCpuMs(pid: number): number {
-  const [user, system] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ').slice(11, 13);
-  return (Number(user) + Number(system)) * 10;
 }

@@ -15,6 +15,6 @@ export { EtcdError } from './client/etcd-error.ts';
 export { readClientCertificateExpiry } from './client/tls-files.ts';
 export { type V2Data, type WriteTotals } from './client/http-get.ts';
 export { type FoundKeys, type KeyPage, type KeyWrite, type StoredKey } from './client/key-value-types.ts';
-export { type RankedMember } from './client/rank-members.ts';
-export { isTooFarBehindToWatch } from './client/watch-limit.ts';
+export { findFullestMember, type RankedMember } from './client/rank-members.ts';
+export { isTooCostlyToWatch, tooFarBehindError } from './client/watch-limit.ts';
 export { type WatchedRevision } from './client/watch-member.ts';

@@ -7,12 +7,20 @@
  */
 import { isKlosetError } from '@etcd-kloset/errors';
 import { type EtcdClient } from '@etcd-kloset/etcd';
-import { type Cluster, compareCheckpoints } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  compareCheckpoints,
+  estimateReplayCost,
+  planReplay,
+  readSegmentsAfterSnapshot,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
 import { SnapshotOperationError, requireClockInSyncWithStore } from '@etcd-kloset/snapshot-io';
 import { withTimeoutOr } from '@etcd-kloset/timing';
+import { requireAffordableCatchUp } from './backlog-size.ts';
 import { type FollowOptions } from './follow-options.ts';
 import { type FollowerClock } from './follower-clock.ts';
-import { type HistoryEnd } from './history-end.ts';
+import { type HistoryTail } from './history-end.ts';
 import { type BaseTimeline, type Position } from './pending-segment.ts';
 import { type PendingSegments } from './pending-segments.ts';
 import {
@@ -70,8 +78,13 @@ export class ChainManager {
     // Do not resume if the watch has omitted changes or refused a large revision, because a resumed watch would do so again.
     const resumePoint =
       this.break?.cause === 'omission' ? undefined : await this.#syncClockAndReadResumePoint(etcdClusterId);
+    // A backlog that was too costly stays so, unless a later snapshot has shortened it.
+    const hasSameBacklog =
+      this.break?.cause === 'backlog' && (resumePoint?.revision ?? 0) <= this.break.after;
     const resumedRevisionsOrBreak =
-      resumePoint && (await this.#compareResumePointWithEtcd(client, resumePoint));
+      resumePoint === undefined || hasSameBacklog
+        ? undefined
+        : await this.#compareResumePointWithEtcd(client, resumePoint);
     if (resumedRevisionsOrBreak instanceof RecentRevisions) {
       if (this.break?.cause === 'rollback') onGap?.({ after: this.break.after, reason: this.break.reason });
       else if (resumePoint!.revisionBeforeGap !== undefined)
@@ -119,7 +132,6 @@ export class ChainManager {
     client: EtcdClient,
     { etcdCluster, timelineNumber, receivedRevisions }: Chain,
   ): Promise<HistoryBreak | undefined> {
-    const { signal } = this.#options;
     const { revision: afterRevision } = receivedRevisions;
     if (client.clusterId !== etcdCluster)
       return {
@@ -130,17 +142,19 @@ export class ChainManager {
       };
     // The backup of a base snapshot makes its own comparison with the store.
     const storedHistoryEnd =
-      timelineNumber === undefined ? undefined : await this.#readHistoryEndIfAvailable(etcdCluster);
+      timelineNumber === undefined
+        ? undefined
+        : await this.#readIfStoreIsAvailable((cluster) => readLatestHistoryEnd(cluster, etcdCluster));
     if (
       storedHistoryEnd !== undefined &&
       compareCheckpoints(storedHistoryEnd.checkpoints, receivedRevisions.checkpoints).sharedRevision <
         storedHistoryEnd.revision
     ) {
-      const storeComparison = await compareHistoryTailWithEtcd(client, storedHistoryEnd, signal);
+      const storeComparison = await this.#compareTail(client, storedHistoryEnd, storedHistoryEnd.snapshot);
       if (!(storeComparison instanceof RecentRevisions) && storeComparison.cause === 'rollback')
         return { ...storeComparison, after: afterRevision };
     }
-    const chainComparison = await compareHistoryTailWithEtcd(client, receivedRevisions, signal);
+    const chainComparison = await this.#compareTail(client, receivedRevisions, storedHistoryEnd?.snapshot);
     if (!(chainComparison instanceof RecentRevisions)) return chainComparison;
     return storedHistoryEnd === undefined || storedHistoryEnd.timeline === timelineNumber
       ? undefined
@@ -155,23 +169,48 @@ export class ChainManager {
     client: EtcdClient,
     resume: ResumePoint,
   ): Promise<RecentRevisions | HistoryBreak> {
-    const { signal } = this.#options;
     const historyEndComparison =
-      resume.beyond && (await compareHistoryTailWithEtcd(client, resume.beyond, signal));
+      resume.beyond && (await this.#compareTail(client, resume.beyond, resume.snapshot));
     if (historyEndComparison !== undefined && !(historyEndComparison instanceof RecentRevisions))
       return historyEndComparison;
-    return compareHistoryTailWithEtcd(client, resume, signal, resume.matchesHash);
+    return this.#compareTail(client, resume, resume.snapshot, resume.matchesHash);
+  }
+
+  /** @param snapshot the latest one, if the store is available */
+  #compareTail(
+    client: EtcdClient,
+    tail: HistoryTail,
+    snapshot: SnapshotSummary | undefined,
+    matchesHash?: ResumePoint['matchesHash'],
+  ): Promise<RecentRevisions | HistoryBreak> {
+    return compareHistoryTailWithEtcd(client, tail, this.#options.signal, {
+      matchesHash,
+      requireAffordableWatch: async (revisions) => {
+        if (snapshot !== undefined)
+          await requireAffordableCatchUp(client, revisions, snapshot, () =>
+            this.#measureBytesReceivedSince(snapshot),
+          );
+      },
+    });
+  }
+
+  /** @returns Infinity if the store is unavailable */
+  async #measureBytesReceivedSince(snapshot: SnapshotSummary): Promise<number> {
+    const bufferedBytes = this.#state.pendingSegments.bytes;
+    const segments = await this.#readIfStoreIsAvailable((cluster) =>
+      readSegmentsAfterSnapshot(cluster, snapshot, this.#options.signal),
+    );
+    if (segments === undefined) return Infinity;
+    return bufferedBytes + estimateReplayCost(planReplay(snapshot, Infinity, segments).segments);
   }
 
   /** @returns undefined if the store is unavailable */
-  #readHistoryEndIfAvailable(etcdClusterId: string): Promise<HistoryEnd | undefined> {
-    const historyEndPromise = this.#withStoredClusterLimited((cluster) =>
-      readLatestHistoryEnd(cluster, etcdClusterId),
-    ).catch((error: unknown) => {
+  #readIfStoreIsAvailable<T>(read: (cluster: Cluster) => Promise<T>): Promise<T | undefined> {
+    const resultPromise = this.#withStoredClusterLimited(read).catch((error: unknown) => {
       if (!isKlosetError(error) || error.code === 'key.ended') throw error;
       return undefined;
     });
-    return withTimeoutOr(historyEndPromise, STORE_WAIT_MS, () => undefined);
+    return withTimeoutOr(resultPromise, STORE_WAIT_MS, () => undefined);
   }
 
   #syncClockAndReadResumePoint(etcdClusterId: string): Promise<ResumePoint | undefined> {

@@ -94,6 +94,8 @@ export class ClusterWatcher {
           };
         else if (error.code === 'etcd.revision-too-large')
           chainManager.break ??= { after: afterRevision, cause: 'omission', reason: error.message };
+        else if (error.code === 'etcd.too-far-behind')
+          chainManager.break ??= { after: afterRevision, cause: 'backlog', reason: error.message };
         else if (!this.#connectionAbortController.signal.aborted) {
           if (!this.#isDisconnected)
             warn?.(`continuous backup is interrupted and will be retried: ${error.message}`);

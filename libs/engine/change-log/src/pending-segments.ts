@@ -106,7 +106,7 @@ export class PendingSegments {
     if (revision !== openSegment.endPosition.revision) return;
     this.#contact = { ...this.#contact, seenAt: atMs };
     openSegment.liveness.upToDateAt = atMs;
-    if (this.#bytes === 0 && this.#closedSegments.length === 0 && this.#heartbeats.isDue)
+    if (this.bytes === 0 && this.#closedSegments.length === 0 && this.#heartbeats.isDue)
       this.#closeSegment(openSegment);
   }
 
@@ -191,7 +191,7 @@ export class PendingSegments {
         ? this.#newestClusterRevision.atMs
         : undefined;
     if (openSegment.bytes >= FULL_SEGMENT_BYTES) this.closeOpenSegment();
-    this.#budget?.setUsage(this, this.#bytes);
+    this.#budget?.setUsage(this, this.bytes);
     // The writer waits only for the first change and for closed segments, and waking it for every write is expensive.
     if (openSegment.revisions.length === 1) this.wake();
   }
@@ -285,7 +285,7 @@ export class PendingSegments {
       AbortSignal.any([signal, timeoutController.signal]),
     );
     clearTimeout(timer);
-    await this.#waitUntil(() => this.#bytes > 0 || this.#closedSegments.length > 0, signal);
+    await this.#waitUntil(() => this.bytes > 0 || this.#closedSegments.length > 0, signal);
     if (this.#closedSegments.length === 0 && !signal.aborted)
       await withTimeoutOr(
         this.#expectedHashes,
@@ -298,11 +298,11 @@ export class PendingSegments {
 
   /** Whether no change is waiting to be stored. */
   get isEmpty(): boolean {
-    return this.#bytes === 0;
+    return this.bytes === 0;
   }
 
   get isFull(): boolean {
-    return this.#bytes >= MAX_BUFFERED_BYTES || this.#budget?.isFullForParticipant(this.#bytes) === true;
+    return this.bytes >= MAX_BUFFERED_BYTES || this.#budget?.isFullForParticipant(this.bytes) === true;
   }
 
   /** Waits until more changes may be buffered, or the signal is aborted. */
@@ -313,15 +313,16 @@ export class PendingSegments {
   /** Waits until everything is stored, or the signal is aborted. */
   flush(signal: AbortSignal): Promise<void> {
     this.#closeSegmentAtWatchEnd();
-    return this.#waitUntil(() => this.#bytes === 0, signal);
+    return this.#waitUntil(() => this.bytes === 0, signal);
   }
 
   #updateBudgetAndWake(): void {
-    this.#budget?.setUsage(this, this.#bytes);
+    this.#budget?.setUsage(this, this.bytes);
     this.wake();
   }
 
-  get #bytes(): number {
+  /** The memory that the buffered changes take. */
+  get bytes(): number {
     return this.#closedSegments.reduce((sum, { bytes }) => sum + bytes, this.#openSegment?.bytes ?? 0);
   }
 

@@ -1,5 +1,5 @@
 /* Reads the last revisions of a history from etcd again, to find out whether etcd still has that history. */
-import { type EtcdClient, EtcdError, isTooFarBehindToWatch, type WatchedRevision } from '@etcd-kloset/etcd';
+import { type EtcdClient, EtcdError, type WatchedRevision } from '@etcd-kloset/etcd';
 import { type Checkpoint, compareCheckpoints, createCheckpoint } from '@etcd-kloset/kloset';
 import { type RevisionRow, type RevisionRows } from '@etcd-kloset/mvcc';
 import { type ChangeLogGap } from './compare-segments.ts';
@@ -69,8 +69,14 @@ export interface HistoryBreak extends ChangeLogGap {
   readonly cause: 'rollback' | 'compaction' | 'backlog' | 'unconfirmed' | 'omission' | 'new timeline';
 }
 
+interface TailComparison {
+  /** Tests a row against `tail.lastRow`. */
+  readonly matchesHash?: ((row: RevisionRow) => boolean) | undefined;
+  /** Is called with the number of revisions after the tail, before a watch starts. @throws EtcdError `etcd.too-far-behind` */
+  readonly requireAffordableWatch: (revisions: number) => Promise<void>;
+}
+
 /**
- * @param matchesHash tests a row against `tail.lastRow`
  * @returns the revisions up to the end of the tail if etcd still has them unchanged
  * @throws EtcdError
  */
@@ -78,7 +84,7 @@ export async function compareHistoryTailWithEtcd(
   client: EtcdClient,
   tail: HistoryTail,
   signal: AbortSignal,
-  matchesHash?: (row: RevisionRow) => boolean,
+  { matchesHash, requireAffordableWatch }: TailComparison,
 ): Promise<RecentRevisions | HistoryBreak> {
   const { revision: tailEndRevision } = tail;
   const currentRevision = Number(await client.linearizableRevision());
@@ -88,14 +94,20 @@ export async function compareHistoryTailWithEtcd(
       cause: 'rollback',
       reason: `The cluster is at revision ${currentRevision}, but was already at revision ${tailEndRevision}: it has been restored, or has lost its data.`,
     };
-  // The comparison needs a watch too. The backup that follows this break compares etcd with the store instead.
-  if (isTooFarBehindToWatch(tailEndRevision, currentRevision))
-    return {
-      after: tailEndRevision,
-      cause: 'backlog',
-      reason: `The follower is ${currentRevision - tailEndRevision} revisions behind, and catching up would stall etcd's writes.`,
-    };
-  const recentRevisions = await readRecentRevisions(client, tailEndRevision, signal);
+  let recentRevisions: RecentRevisions;
+  try {
+    const oldestRevision = await client.findOldestReadableRevision(
+      Math.max(1, tailEndRevision - 1),
+      tailEndRevision,
+    );
+    // A compacted tail needs no watch, and is reported as such.
+    if (oldestRevision < tailEndRevision) await requireAffordableWatch(currentRevision - tailEndRevision);
+    recentRevisions = await readRecentRevisions(client, tailEndRevision, signal);
+  } catch (error) {
+    if (!(error instanceof EtcdError) || error.code !== 'etcd.too-far-behind') throw error;
+    // The backup that follows this break compares etcd with the store instead.
+    return { after: tailEndRevision, cause: 'backlog', reason: error.message };
+  }
   const { hasDiverged, sharedRevision: lastMatchingRevision } = compareCheckpoints(
     tail.checkpoints,
     recentRevisions.checkpoints,

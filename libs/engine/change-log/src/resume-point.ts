@@ -14,6 +14,7 @@ import {
   readSummary,
   requireCurrentEpoch,
   readSnapshotWithRepairs,
+  type SnapshotSummary,
 } from '@etcd-kloset/kloset';
 import { type RevisionRow } from '@etcd-kloset/mvcc';
 import { findLastNonImportedSnapshot } from './find-backup.ts';
@@ -23,6 +24,8 @@ import { COMPARED_REVISIONS } from './recent-revisions.ts';
 /** The last revision that can be restored, from which a follower continues. */
 export interface ResumePoint extends HistoryTail {
   readonly timeline: number;
+  /** The latest snapshot. */
+  readonly snapshot: SnapshotSummary;
   /** The id of the segment that ends at the resume point. */
   readonly previous: string | undefined;
   /** Tests a row against `lastRow`. */
@@ -89,6 +92,7 @@ export async function findResumePoint(
     ...historyTail,
     checkpoints: mergeCheckpoints([snapshotCheckpoints ?? new Map(), historyTail.checkpoints]),
     timeline: timelineNumber,
+    snapshot: summary,
     previous: segments.at(-1)?.id,
     matchesHash:
       lastRowHashAndEpoch &&

@@ -43,6 +43,8 @@ export type EtcdErrorCode =
   | 'etcd.too-much'
   /** One revision changes more keys than the services accept from a watch. They continue with a full snapshot. */
   | 'etcd.revision-too-large'
+  /** A watch is so far behind that catching up would burden etcd. The backup or the follower takes a full snapshot instead. */
+  | 'etcd.too-far-behind'
   /** The request has more bytes or operations than the member accepts. */
   | 'etcd.request-too-large'
   /** The database has reached its quota and rejects writes. */

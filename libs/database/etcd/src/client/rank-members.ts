@@ -145,3 +145,8 @@ function compareRanks(one: Ordered['order'], other: Ordered['order']): number {
   }
   return 0;
 }
+
+/** Members are defragmented one by one, so their sizes differ. Returns the one with the largest database file. */
+export function findFullestMember(members: readonly RankedMember[]): RankedMember | undefined {
+  return members.toSorted((a, b) => (b.status?.dbSize ?? 0) - (a.status?.dbSize ?? 0))[0];
+}

@@ -4,6 +4,7 @@ import { cancelledError, unlessCancelled } from './connection-settings.ts';
 import { EtcdError } from './etcd-error.ts';
 import { type RankedMember } from './rank-members.ts';
 import { ENDPOINT_SPECIFIC_CODES } from './auth-session.ts';
+import { isTooCostlyToWatch, tooFarBehindError } from './watch-limit.ts';
 import {
   LAG_TIMEOUT_MS,
   type MemberWatchOptions,
@@ -29,7 +30,7 @@ const LASTING_MS = 60_000;
  * Nothing is read ahead while the consumer is busy. To stop, leave the loop or abort the signal.
  *
  * @throws EtcdError `etcd.compacted`, with `context.compactRevision`; `etcd.restored`; `etcd.revision-too-large`,
- * with `context.revision`; or the last error if all attempts have failed for half a minute
+ * with `context.revision`; `etcd.too-far-behind`; or the last error if all attempts have failed for half a minute
  */
 export async function* watchCluster(
   cluster: WatchedCluster,
@@ -47,13 +48,20 @@ export async function* watchCluster(
     let member: Member | undefined;
     const startedAt = performance.now();
     try {
-      member = chooseMember(await unlessCancelled(cluster.listRankedMembers(), signal), failedMemberIds);
+      const chosen = chooseMember(
+        await unlessCancelled(cluster.listRankedMembers(), signal),
+        failedMemberIds,
+      );
+      member = chosen.member;
       if (interruption !== undefined) {
         await options.beforeResume?.();
         if (interruption.member !== undefined && interruption.member.id !== member.id)
           options.onMemberChange?.(member, interruption.error);
       }
       interruption = undefined;
+      const { revision: memberRevision = 0n, dbSizeInUse: databaseBytes = 0 } = chosen.status ?? {};
+      const revisions = Number(memberRevision - nextRevision) + 1;
+      if (isTooCostlyToWatch({ revisions, bytes: 0 }, databaseBytes)) throw tooFarBehindError(revisions);
       const mayStartAtCompaction = lastRevisionWithEvents === undefined && options.mayStartAtCompaction;
       const watchOptions = {
         ...options,
@@ -62,6 +70,7 @@ export async function* watchCluster(
         lagTimeoutMs,
         fragments: usesFragments,
         mayStartAtCompaction,
+        databaseBytes,
       };
       for await (const watchedRevision of cluster.watch(member, watchOptions)) {
         if (watchedRevision.rows.length > 0) {
@@ -97,14 +106,14 @@ export async function* watchCluster(
 }
 
 /** Returns the best voter that has not failed, or the best voter if all have failed. */
-function chooseMember(members: readonly RankedMember[], failed: Set<string>): Member {
+function chooseMember(members: readonly RankedMember[], failed: Set<string>): RankedMember {
   const usableMembers = members.filter(
     ({ member, exclusionReason }) => exclusionReason === undefined && !member.isLearner,
   );
   const untriedMember = usableMembers.find(({ member }) => !failed.has(member.id));
   if (untriedMember === undefined) failed.clear();
   const bestMember = untriedMember ?? usableMembers[0];
-  if (bestMember !== undefined) return bestMember.member;
+  if (bestMember !== undefined) return bestMember;
   throw new EtcdError('etcd.unreachable', 'No voting member of the cluster can be reached.', {
     advice: members.find(({ exclusionReason }) => exclusionReason !== undefined)?.exclusionReason,
     retryable: true,

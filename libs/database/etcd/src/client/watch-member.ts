@@ -7,6 +7,7 @@ import { type MemberProbes, waitUntilMemberFreezes } from './frozen-member.ts';
 import { GRPC, type GrpcStatus } from './grpc/call.ts';
 import { readMessages, releaseMessage } from './grpc/read-messages.ts';
 import { type Member } from './member-types.ts';
+import { BATCH_REVISIONS, isTooCostlyToWatch, tooFarBehindError } from './watch-limit.ts';
 import { decodeWatchResponse, type WatchedEvent, type WatchResponse } from './wire/watch-messages.ts';
 
 export interface WatchOptions {
@@ -42,6 +43,8 @@ export interface MemberWatchOptions extends WatchOptions {
   /** Asks for fragmented responses, which are expensive for etcd. The watch then ends as soon as it has caught up. */
   readonly fragments?: boolean | undefined;
   readonly revisionLimit?: RevisionLimit | undefined;
+  /** The size of the member's database, which decides how far the watch may fall behind. */
+  readonly databaseBytes?: number | undefined;
 }
 
 /** All changes of one revision. */
@@ -81,7 +84,8 @@ const MAX_MESSAGE_BYTES = 64 * 1024 * 1024;
  *
  * @param startWatch starts a watch at a revision
  * @param readClusterRevision returns the cluster's linearizable revision
- * @throws EtcdError `etcd.too-much` if a response is too long and has to be requested in fragments; `etcd.revision-too-large`
+ * @throws EtcdError `etcd.too-much` if a response is too long and has to be requested in fragments; `etcd.revision-too-large`;
+ * `etcd.too-far-behind`
  */
 export async function* watchMember(
   startWatch: (from: bigint) => Promise<WatchCall>,
@@ -95,6 +99,7 @@ export async function* watchMember(
     lagTimeoutMs = LAG_TIMEOUT_MS,
     onClusterRevision,
     onUnreadableRevision,
+    databaseBytes = 0,
   } = options;
   // Some etcd releases omit deletions at the compaction revision itself. Start one revision earlier, so that the watch
   // fails if `from` is the compaction revision.
@@ -102,7 +107,7 @@ export async function* watchMember(
     startRevision > 1n && options.mayStartAtCompaction !== true ? startRevision - 1n : startRevision,
   );
   const { endpoint, answer: responseStream, cancel, probes: livenessProbes } = call;
-  const watchProgress = new WatchProgress(startRevision, precedingRows, options.revisionLimit);
+  const watchProgress = new WatchProgress(startRevision, precedingRows, options.revisionLimit, databaseBytes);
   const watchEndController = new AbortController();
   let lagOrFreezeError: EtcdError | undefined;
   signal?.addEventListener('abort', cancel, { once: true });
@@ -113,17 +118,18 @@ export async function* watchMember(
         `is at revision ${call.revision}, but the watch was to resume at revision ${startRevision}`,
       );
     }
-    const cancelLaggingWatch = (): void => {
-      lagOrFreezeError ??= laggingError(endpoint, watchProgress.last, lagTimeoutMs);
+    const cancelLaggingWatch = (error: EtcdError): void => {
+      lagOrFreezeError ??= error;
       cancel();
     };
     const lagOptions = {
+      endpoint,
       readClusterRevision,
       onClusterRevision,
       onUnreadableRevision,
       timeoutMs: lagTimeoutMs,
     };
-    waitUntilMemberLags(watchProgress, lagOptions, watchEndController.signal).then(
+    waitUntilWatchLags(watchProgress, lagOptions, watchEndController.signal).then(
       cancelLaggingWatch,
       () => undefined,
     );
@@ -200,8 +206,16 @@ class WatchProgress {
   /** The rows of the last revision, while further fragments may follow. */
   #rows = new RevisionRowsBuilder();
   readonly #limit: RevisionLimit | undefined;
+  readonly #databaseBytes: number;
+  #earlierFragmentBytes = 0;
 
-  constructor(from: bigint, before: WatchOptions['before'], limit: RevisionLimit | undefined) {
+  constructor(
+    from: bigint,
+    before: WatchOptions['before'],
+    limit: RevisionLimit | undefined,
+    databaseBytes: number,
+  ) {
+    this.#databaseBytes = databaseBytes;
     this.#limit = limit;
     this.#from = from;
     this.#precedingRevisionChanges = before?.[Symbol.iterator]();
@@ -231,6 +245,11 @@ class WatchProgress {
       return;
     }
     this.#memberRevision = header.revision;
+    // Test the rest of the backlog before the events are consumed, because etcd continues to load it meanwhile.
+    const batchBytes = this.#earlierFragmentBytes + message.length;
+    this.#earlierFragmentBytes = isFragment ? batchBytes : 0;
+    const backlogError = this.checkBacklog(header.revision, batchBytes);
+    if (backlogError !== undefined) throw backlogError;
     for (const event of events) {
       if (event.revision === this.#from - 1n) this.#requireEventSeenBefore(event);
       if (event.revision < this.#from) continue;
@@ -247,6 +266,19 @@ class WatchProgress {
     const lastRevision = this.#takeRevision();
     releaseMessage(message);
     if (lastRevision.rows.length > 0) yield lastRevision;
+  }
+
+  /**
+   * Returns an error if the watch should not catch up with a revision.
+   * @param batchBytes the size of a batch that has just arrived, from which the size of the other revisions is estimated
+   */
+  checkBacklog(revision: bigint, batchBytes = 0): EtcdError | undefined {
+    const behindCount = Number(revision - this.last);
+    const revisions = behindCount - (batchBytes > 0 ? BATCH_REVISIONS : 0);
+    const bytes = (revisions * batchBytes) / BATCH_REVISIONS;
+    return isTooCostlyToWatch({ revisions, bytes }, this.#databaseBytes)
+      ? tooFarBehindError(behindCount)
+      : undefined;
   }
 
   #takeRevision(): WatchedRevision {
@@ -281,18 +313,20 @@ class WatchProgress {
 }
 
 interface LagCheck extends Pick<WatchOptions, 'onClusterRevision' | 'onUnreadableRevision'> {
+  readonly endpoint: string;
   readonly readClusterRevision: () => Promise<bigint>;
   readonly timeoutMs: number;
 }
 
 /**
- * Resolves when the member lags. Each check reads the cluster's revision and gives the member `timeoutMs` to reach it.
+ * Resolves to the error with which a lagging watch ends. Each check reads the cluster's revision and gives the member
+ * `timeoutMs` to reach it. A consumer may take longer, but not so long that etcd could not afford to catch up.
  */
-async function waitUntilMemberLags(
+async function waitUntilWatchLags(
   watchProgress: WatchProgress,
-  { readClusterRevision, onClusterRevision, onUnreadableRevision, timeoutMs }: LagCheck,
+  { endpoint, readClusterRevision, onClusterRevision, onUnreadableRevision, timeoutMs }: LagCheck,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<EtcdError> {
   const reportDelayMs = Math.min(SETTLE_MS, timeoutMs);
   for (;;) {
     const { last: lastReceivedRevision } = watchProgress;
@@ -304,7 +338,10 @@ async function waitUntilMemberLags(
     else if (clusterRevision >= lastReceivedRevision)
       onClusterRevision?.(clusterRevision, revisionRequestedAt);
     await sleep(timeoutMs - reportDelayMs, undefined, { signal });
-    if (watchProgress.takeReachedRevision() < clusterRevision && watchProgress.isWaitingForMember) return;
+    if (watchProgress.takeReachedRevision() < clusterRevision && watchProgress.isWaitingForMember)
+      return laggingError(endpoint, watchProgress.last, timeoutMs);
+    const backlogError = watchProgress.checkBacklog(clusterRevision);
+    if (backlogError !== undefined) return backlogError;
   }
 }
 

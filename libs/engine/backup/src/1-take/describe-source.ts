@@ -1,4 +1,4 @@
-import { type EtcdClient, EtcdError, type RankedMember } from '@etcd-kloset/etcd';
+import { type EtcdClient, EtcdError, findFullestMember, type RankedMember } from '@etcd-kloset/etcd';
 import { type DatabaseUsage, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { getMemberLabel } from './spool-snapshot-stream.ts';
 
@@ -36,12 +36,12 @@ export async function describeSourceCluster(
   };
 }
 
-/** Members are defragmented one by one, so their sizes differ. The first to reach its quota stops all writes. */
+/** The first member to reach its quota stops all writes. */
 async function readDatabaseUsage(
   client: EtcdClient,
   rankedMembers: readonly RankedMember[],
 ): Promise<DatabaseUsage | undefined> {
-  const [fullestMember] = rankedMembers.toSorted((a, b) => (b.status?.dbSize ?? 0) - (a.status?.dbSize ?? 0));
+  const fullestMember = findFullestMember(rankedMembers);
   if (fullestMember?.status === undefined) return undefined;
   const { dbSize: bytes, dbSizeInUse: bytesInUse } = fullestMember.status;
   try {

@@ -4,6 +4,7 @@ import { HASH, LENGTH, type PositionSet, ROW_U32, RowRuns, SUB } from '@etcd-klo
 import { startsWith } from '@etcd-kloset/snapshot-io';
 import { Sample, type SampledKey, toSampledKey } from '../4-store/key-sample.ts';
 import { getKeyAtIndex, listLiveKeys, encodeKeyAsRow } from './live-keys.ts';
+import { type ChangeRange } from './change-range.ts';
 import { UnknownOrder } from './fallback-errors.ts';
 import { type SubRevisionLookup } from './sub-revisions.ts';
 import {
@@ -44,10 +45,7 @@ export interface AssembledRows {
 }
 
 export interface AssembleRowsOptions {
-  readonly client: Pick<
-    EtcdClient,
-    'findOldestReadableRevision' | 'watch' | 'readKeysOnlyPage' | 'readIndividualKeys'
-  >;
+  readonly client: Pick<EtcdClient, 'watch' | 'readKeysOnlyPage' | 'readIndividualKeys'>;
   /** A member's HashKV at a revision. */
   readonly fetchMemberHash: (revision: number) => Promise<number>;
   readonly parent: {
@@ -62,8 +60,7 @@ export interface AssembleRowsOptions {
     readonly prefixes: readonly string[];
     readonly chunks: readonly RowChunk[];
   };
-  /** The revision that the cluster has reached. */
-  readonly reachedRevision: number;
+  readonly range: ChangeRange;
   /** An empty spool, which receives the rows. */
   readonly spooledRows: SpooledRows;
   /** The limit for the total size of the rows that are read. */
@@ -84,15 +81,8 @@ export interface AssembleRowsOptions {
  * @throws FullSnapshotNeeded; EtcdError, including `etcd.compacted` if etcd compacted a revision that was being read
  */
 export async function assembleRows(options: AssembleRowsOptions): Promise<AssembledRows> {
-  const { client, parent, reachedRevision, spooledRows, loadTable, signal } = options;
-  // If etcd compacted at exactly the parent's last revision, no hash covers that row any more.
-  const revisionBeforeParent = Math.max(1, parent.revision - 1);
-  const oldestReadableRevision = await client.findOldestReadableRevision(
-    revisionBeforeParent,
-    reachedRevision,
-  );
-  const keepsParentRows = oldestReadableRevision === revisionBeforeParent;
-  const watchAfterRevision = Math.max(oldestReadableRevision, parent.revision);
+  const { parent, spooledRows, loadTable, signal } = options;
+  const { keepsParentRows, watchAfterRevision, reachedRevision } = options.range;
   const listingRevision = keepsParentRows
     ? watchAfterRevision
     : Math.min(watchAfterRevision + 1, reachedRevision);
@@ -187,7 +177,7 @@ async function watchWritesAndListKeys(
   watchAfterRevision: number,
   listingRevision: number,
 ): Promise<Listed & { readonly written: Written }> {
-  const { client, reachedRevision, spooledRows, maxBytes } = options;
+  const { client, range, spooledRows, maxBytes } = options;
   const failureController = new AbortController();
   const signal = AbortSignal.any([
     failureController.signal,
@@ -195,7 +185,7 @@ async function watchWritesAndListKeys(
   ]);
   const watchedWritesPromise = watchAndSpoolWrites(
     client,
-    { after: watchAfterRevision, to: reachedRevision },
+    { after: watchAfterRevision, to: range.reachedRevision },
     spooledRows,
     maxBytes,
     signal,

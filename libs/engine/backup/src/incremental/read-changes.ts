@@ -27,6 +27,7 @@ import { type SampledKey } from '../4-store/key-sample.ts';
 import { type ReadParent } from '../4-store/parent-snapshot.ts';
 import { type SnapshotFacts } from '../5-commit/record-inputs.ts';
 import { type AssembledRows, assembleRows, type AssembleRowsOptions } from './assemble-rows.ts';
+import { findChangeRange, requireAffordableChanges } from './change-range.ts';
 import { FullSnapshotNeeded, NoUsableParent, UnknownOrder } from './fallback-errors.ts';
 import {
   ASSUME_SINGLE_WRITE,
@@ -42,7 +43,6 @@ import {
 import { readBackParentIfDue } from '../4-store/read-back-parent.ts';
 import { listsKeysWithLeases, readSampledLeases } from './sampled-leases.ts';
 import { SpooledRows } from './spooled-rows.ts';
-import { tooManyChangesError } from './watch-writes.ts';
 
 interface ReadChangesOptions extends Observer {
   readonly client: EtcdClient;
@@ -159,10 +159,6 @@ async function attemptReadChanges(
   }
   await requireUnchangedClusterState(client, parent, sourceEtcdInfo, rankedMembers);
   const maxBytes = Math.max(MIN_SIZE_LIMIT, source.status.dbSizeInUse / 2);
-  // etcd builds a watch's response in memory before we can count its bytes.
-  const growthBytes =
-    (sourceEtcdInfo.database?.bytesInUse ?? 0) - (parentSummary.etcd.database?.bytesInUse ?? 0);
-  if (growthBytes > maxBytes) throw tooManyChangesError();
 
   const initialReceivedBytes = client.receivedBytes;
   // List leases before reading the revision, so that a lease that expires in between is still included.
@@ -174,6 +170,8 @@ async function attemptReadChanges(
     throw new NoUsableParent(
       `the cluster is at revision ${clusterRevision}, which is older than snapshot ${parentSummary.id}`,
     );
+  const range = await findChangeRange(client, parentSummary.revision, clusterRevision);
+  requireAffordableChanges(parent, range, rankedMembers, maxBytes);
   // Request the hashes immediately, before the next compaction.
   const memberHashRequests = new PendingHashes({
     client,
@@ -188,7 +186,7 @@ async function attemptReadChanges(
   try {
     const assembledRowsPromise = assembleRows({
       client,
-      reachedRevision: clusterRevision,
+      range,
       spooledRows: spooled,
       getSubRevision,
       signal,

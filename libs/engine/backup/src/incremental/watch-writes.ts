@@ -1,4 +1,4 @@
-import { type EtcdClient, isTooFarBehindToWatch } from '@etcd-kloset/etcd';
+import { type EtcdClient, EtcdError } from '@etcd-kloset/etcd';
 import { findUserKey, KeyMap, TOMBSTONE_KEY_SIZE } from '@etcd-kloset/mvcc';
 import { detectWatchGaps } from '@etcd-kloset/change-log';
 import { FullSnapshotNeeded } from './fallback-errors.ts';
@@ -37,7 +37,6 @@ export async function watchAndSpoolWrites(
 ): Promise<Written> {
   const writtenRowIndexes = { places: [] as number[], keys: new KeyMap<number>() };
   if (after >= to) return writtenRowIndexes;
-  if (isTooFarBehindToWatch(after, to)) throw tooManyChangesError();
   const timeoutSignal = AbortSignal.timeout(WATCH_TIMEOUT_MS);
   const startRevision = BigInt(after + 1);
   const watchStream = client.watch({ from: startRevision, signal: AbortSignal.any([signal, timeoutSignal]) });
@@ -62,6 +61,7 @@ export async function watchAndSpoolWrites(
   } catch (error) {
     signal.throwIfAborted();
     if (timeoutSignal.aborted) throw new FullSnapshotNeeded('the watch did not catch up within a minute');
+    if (error instanceof EtcdError && error.code === 'etcd.too-far-behind') throw tooManyChangesError();
     throw error;
   }
   return writtenRowIndexes;
