@@ -5,18 +5,20 @@ import {
   writeKeyValue,
   writeRevisionKey,
 } from '@etcd-kloset/mvcc';
+import {
+  continueAfterFullPage,
+  continueAfterShortPage,
+  FIRST_PAGE_RANGE,
+  type PageRange,
+} from './page-ranges.ts';
 
-/**
- * A member counts all keys of the range for every response, whatever the limit, so a few large pages are
- * fastest.
- */
+/** Each page costs a member more than its keys, so a few large pages are fastest. */
 const PAGE_KEYS = 10_000;
 /**
  * Limits the size of a page including its values, because the member loads the values into memory even though it does
  * not send them.
  */
 const PAGE_BYTES = 64 * 1024 * 1024;
-const NO_END = Uint8Array.of(0);
 
 /**
  * Lists the keys of a cluster at one revision, without values, page by page. The next page is prefetched.
@@ -29,24 +31,29 @@ export async function* listLiveKeys(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<KeyPage> {
   const keysPerPage = Math.max(1, Math.min(PAGE_KEYS, Math.floor(PAGE_BYTES / rowBytes)));
-  const requestPageFrom = (key: Uint8Array): Promise<KeyPage> => {
+  const requestPage = (range: PageRange) => {
+    const { key, rangeEnd } = range;
     const pagePromise = client.readKeysOnlyPage({
       key,
-      rangeEnd: NO_END,
+      rangeEnd,
       revision: BigInt(revision),
       limit: keysPerPage,
     });
     // Avoid an unhandled rejection, because the prefetched page is never awaited if the consumer stops early.
     pagePromise.catch(() => undefined);
-    return pagePromise;
+    return { range, pagePromise };
   };
-  for (let nextPage: Promise<KeyPage> | undefined = requestPageFrom(NO_END); nextPage !== undefined;) {
+  for (
+    let request: ReturnType<typeof requestPage> | undefined = requestPage(FIRST_PAGE_RANGE);
+    request !== undefined;
+  ) {
     signal?.throwIfAborted();
-    const page: KeyPage = await nextPage;
-    nextPage = page.more
-      ? requestPageFrom(Buffer.concat([getKeyAtIndex(page, page.count - 1), NO_END]))
-      : undefined;
-    yield page;
+    const page: KeyPage = await request.pagePromise;
+    const nextRange: PageRange | undefined = page.more
+      ? continueAfterFullPage(getKeyAtIndex(page, 0), getKeyAtIndex(page, page.count - 1))
+      : continueAfterShortPage(request.range);
+    request = nextRange && requestPage(nextRange);
+    if (page.count > 0) yield page;
   }
 }
 
