@@ -1,6 +1,6 @@
 import { listSnapshotWarnings } from '@etcd-kloset/catalog';
 import { type KeyView, viewSnapshot } from '@etcd-kloset/inspect';
-import { type OpenedSnapshot, tuneGcForLargeBuffers } from '@etcd-kloset/snapshot-io';
+import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { listSnapshotChunks, planThaw, type ThawPlan, type WantedChunks } from '@etcd-kloset/restore';
 import {
   type Cluster,
@@ -102,7 +102,6 @@ export async function withNamedSnapshotView(
   work: ViewHandler,
 ): Promise<ExitCode> {
   allowYoungGenerationGrowth();
-  tuneGcForLargeBuffers();
   const { options, report, signal } = invocation;
   const snapshot = await openNamedSnapshot(store, ring, reference, options.cluster, report.warn, 'look');
   const { id, cluster } = snapshot.summary;

@@ -93,5 +93,5 @@ export {
 } from './threads/thread-messages.ts';
 export { version } from './version.ts';
 export { crc32c, type KeyDifferences, openAnonymousTempFile, readFully, writeFully } from '@etcd-kloset/mvcc';
-export { tuneGcForLargeBuffers, tuneGcForStreaming } from './tune-gc-for-streaming.ts';
+export { tuneGcForStreaming } from './tune-gc-for-streaming.ts';
 export { NOHUP_VARIABLE, getNohupSpawnOptions } from './survive-hangup.ts';
