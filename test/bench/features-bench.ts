@@ -144,6 +144,7 @@ async function startApiOnRecordedStore() {
   const system = await TestSystem.start({
     redisServer: await requireRedis(),
     stores: ['main'],
+    roles: ['admin', 'reader'],
     places: { main: { url: inFolder('unused'), configuration } },
   });
   cleanups.push(() => system.stop());
