@@ -231,7 +231,7 @@ export { listForBackup, withNeededObjects } from './cluster/partial-listings.ts'
 
 export { announceChange } from './journal/change-notices.ts';
 export { findHighestRevision } from './change-log/highest-revision.ts';
-export { readChangeLogLosses } from './change-log/read-change-log-losses.ts';
+export { readChangeLogLosses } from './check/read-change-log-losses.ts';
 export { readHeadersByObject, readSegmentHeaders } from './change-log/segment-headers.ts';
 export {
   hasChangeLog,

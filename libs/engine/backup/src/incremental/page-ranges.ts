@@ -7,7 +7,7 @@
  */
 
 /** As the start of a range, the first key. As its end, no end. */
-export const NO_BOUND = Uint8Array.of(0);
+const NO_BOUND = Uint8Array.of(0);
 
 /** A range is meant to hold this many pages, so that the keys may become sparser before a page is cut short. */
 const PAGES_PER_RANGE = 4;

@@ -21,7 +21,6 @@ import {
   type MemoryStorage,
   newStore,
   putSnapshot,
-  type TestStore,
 } from '@etcd-kloset/kloset/testing';
 import { SnapshotOperationError } from '@etcd-kloset/snapshot-io';
 import { resolveRestorePoint } from '../resolve-restore-point.ts';
@@ -72,7 +71,7 @@ export class StoredCluster {
   /** Like `backUp`, for a snapshot that holds these rows. */
   async backUpRows(name: string, rows: Rows, second: number, changes: SnapshotChanges = {}): Promise<void> {
     this.clock.now = at(second);
-    const { summary } = await putSnapshot(this.cluster as unknown as TestStore, {
+    const { summary } = await putSnapshot(this.cluster, {
       cluster: 'prod',
       chunks: [rows],
       time: at(second),

@@ -2,7 +2,7 @@
 import { type RevisionSpan } from '../change-log/change-log-holes.ts';
 import { buildMergedObject } from '../change-log/joined-segments.ts';
 import { type LossAnchor } from '../change-log/lost-ends.ts';
-import { readChangeLogLosses } from '../change-log/read-change-log-losses.ts';
+import { readChangeLogLosses } from '../check/read-change-log-losses.ts';
 import { NO_ROWS, putSegment, SEGMENT_BYTES, splitSegmentObject } from '../change-log/segment.ts';
 import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
 import { type Cluster } from '../cluster/cluster-folder.ts';

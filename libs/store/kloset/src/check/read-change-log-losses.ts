@@ -1,9 +1,9 @@
-import { readLastCheckReport } from '../check/check-reports.ts';
+import { readLastCheckReport } from './check-reports.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { listSnapshots } from '../snapshots/snapshots.ts';
-import { type ChangeLogHole } from './change-log-holes.ts';
-import { findChangeLogLosses, type LossAnchor } from './lost-ends.ts';
-import { readSegmentOutlines } from './segment-header-summaries.ts';
+import { type ChangeLogHole } from '../change-log/change-log-holes.ts';
+import { findChangeLogLosses, type LossAnchor } from '../change-log/lost-ends.ts';
+import { readSegmentOutlines } from '../change-log/segment-header-summaries.ts';
 
 /** Finds the revisions that a stored change log has lost. It reads headers, but no rows. @throws StorageError */
 export async function readChangeLogLosses(
