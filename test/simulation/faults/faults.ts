@@ -24,7 +24,7 @@ export const FAULTS: readonly Fault[] = [
   {
     name: 'a reconnecting follower skips the store',
     file: 'libs/engine/change-log/src/chain-manager.ts',
-    original: 'await this.#readHistoryEndIfAvailable(etcdCluster)',
+    original: 'await this.#readIfStoreIsAvailable((cluster) => readLatestHistoryEnd(cluster, etcdCluster))',
     replacement: 'undefined',
     caughtBy: 'incident/unseen-rollback',
   },
