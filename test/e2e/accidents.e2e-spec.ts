@@ -37,7 +37,7 @@ await describeWith(requireEtcd(), 'a folder store', () => {
   }
 
   async function rotateKeys(store: string): Promise<void> {
-    const words = ['keys', '0', '--store', store, '--key-file', prod.store.identityFile];
+    const words = ['keys', 'rotate', '--store', store, '--key-file', prod.store.identityFile];
     expect(await startCommand(words).result).toMatchObject({ code: 0 });
   }
 
