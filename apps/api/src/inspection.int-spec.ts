@@ -516,7 +516,10 @@ await describeWith(tools, 'the contents of a snapshot', ([program]) => {
 
     const key = '/registry/deployments/shop/db';
     await etcd.etcdctl(['put', key, object('Deployment', 'db', { env: [{ name: 'DB', value: 'marked' }] })]);
-    const query = `before=${await store.backUp('prod', etcd.endpoints)}&prefix=${key}`;
+    const marked = await store.backUp('prod', etcd.endpoints);
+    // Without a cluster, the API searches a store for an unknown id only once in five seconds.
+    await call(api, 'readSnapshot', 200, { params: { snapshot: marked }, query: { cluster: 'prod' } });
+    const query = `before=${marked}&prefix=${key}`;
     await etcd.etcdctl(['del', key]);
     const withValue = (value: string) => ({ object: { env: [{ name: 'DB', value }] } });
     expect((await diff(query))[0]).toMatchObject({
