@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { clusterDefinitionSchema, endpointPatternSchema } from '../definition-schema.ts';
 import { deriveSettings } from './derived-settings.ts';
 import { buildDurationSchemas } from './policy-settings-schema.ts';
-import { booleanSchema, textSchema } from './scalars.ts';
+import { booleanSchema, integerSchema, textSchema } from './scalars.ts';
 
 /** The fields of a definition that a join key sets under their usual names. */
 export const joinedFieldsSchema = clusterDefinitionSchema.pick({
@@ -29,6 +29,9 @@ export const joinKeySettings = {
   portForward: booleanSchema().prefault(false).meta({
     description: 'Reaches etcd through the API server of each cluster, so that port 2379 can stay closed.',
   }),
+  maxClusters: integerSchema(1, 100_000).prefault(1000).meta({
+    description: 'How many clusters may have joined with this key. Retired clusters do not count.',
+  }),
   ...derivedSettings,
   schedule: derivedSettings.schedule
     .unwrap()
@@ -43,6 +46,20 @@ export const joinKeySettings = {
     .meta({
       description: 'The image of the join job. It is required, but the Helm chart sets it to its own image.',
       examples: ['registry.example.net/etcd-kloset:VERSION'],
+    }),
+  imagePullSecrets: z
+    .array(textSchema({ pattern: /^[a-z0-9][a-z0-9.-]*$/, patternMessage: 'is not the name of a Secret' }))
+    .max(10)
+    .default([])
+    .meta({
+      description: "The Secrets in each cluster's `kube-system` with which the job's image is pulled.",
+    }),
+  env: z
+    .record(z.string().regex(/^[A-Za-z_]\w*$/, 'is not the name of a variable'), z.string().max(4096))
+    .default({})
+    .meta({
+      description: 'Environment variables of the join job.',
+      examples: [{ HTTPS_PROXY: 'http://proxy.example.net:3128' }],
     }),
   ca: z
     .string()
