@@ -208,7 +208,6 @@ const layers = [
       'layer:http',
       'layer:storage',
       'layer:kloset',
-      'layer:backup',
       'layer:client',
       'layer:platform',
       'layer:testing',

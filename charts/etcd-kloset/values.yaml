@@ -9,6 +9,7 @@ commonLabels: {}
 global: {}
   # Replaces the registry of every image, including that of Redis: registry.example.net/redis.
   # imageRegistry: registry.example.net
+  # The join jobs get the same names, so each joined cluster needs these Secrets in kube-system.
   # imagePullSecrets: [my-registry]
   # `auto` omits the pods' user and group ids on OpenShift, which assigns them. Also `force` and `disabled`.
   # compatibility: { openshift: { adaptSecurityContext: auto } }
@@ -54,28 +55,6 @@ allInOne:
   redisResources:
     requests: { cpu: 25m, memory: 64Mi, ephemeral-storage: 16Mi }
     limits: { ephemeral-storage: 64Mi }
-
-# Backs up the etcd of the kubeadm cluster that the chart is installed in. The pods that connect to etcd run on a
-# control-plane node and get its client certificate through hostPath volumes, so the namespace must allow those.
-# Its store must be remote, or on a volume that persistence.volumeName or persistence.existingClaim names.
-kubeadm:
-  enabled: false
-  # The cluster's name in the store.
-  name: kubernetes
-  certificateFolder: /etc/kubernetes/pki/etcd
-  # The node's folders with the files that a new control-plane host needs. Add any other folder of configuration that a
-  # static pod mounts, such as that of the EncryptionConfiguration. With [], only etcd is backed up.
-  hostFolders: [/etc/kubernetes, /var/lib/kubelet]
-  # Becomes an entry of config.clusters, and accepts the same settings.
-  cluster:
-    store: main
-    endpoints: ['https://${NODE_IP}:2379']
-    tls:
-      caFile: /etc/etcd-kloset/kubeadm/ca.crt
-      certFile: /etc/etcd-kloset/kubeadm/healthcheck-client.crt
-      keyFile: /etc/etcd-kloset/kubeadm/healthcheck-client.key
-    schedule: { cron: '17 * * * *' }
-    rpo: 2h
 
 # The configuration file that all services share: see docs/reference/configuration.md. Your values are merged into these
 # defaults, and null removes a key.
@@ -191,7 +170,8 @@ redis:
     requests: { cpu: 100m, memory: 1Gi, ephemeral-storage: 16Mi }
     limits: { ephemeral-storage: 64Mi }
 
-# The volume for stores in /var/lib/etcd-kloset. It must survive the loss of the clusters that are backed up.
+# The volume for stores in /var/lib/etcd-kloset. It must survive the loss of the clusters that are backed up. The store of a
+# join key must therefore be remote, replicated to a remote store, or on a volume that volumeName or existingClaim names.
 persistence:
   # Default: true, except with `setup` when all stores are on S3, Azure or SFTP.
   # enabled: true
@@ -390,7 +370,8 @@ httpRoute:
   annotations: {}
   # [{ name: public, namespace: gateway }]. An entry without sectionName or port selects the listeners on the port of publicUrl.
   parentRefs: []
-  # 0s turns off the gateway's timeout, which would end downloads and event streams. Set null if it rejects this field.
+  # 0s turns off the gateway's timeout, which would end downloads, event streams and the connections of join jobs.
+  # Set null if it rejects this field.
   timeouts: { request: 0s }
 
 # The alternative to httpRoute. Each host needs an entry in `tls`.
@@ -413,8 +394,8 @@ networkPolicy:
   # The peers that answer DNS queries. By default, any address may, because no selector matches a node-local DNS cache.
   dns: []
   # The ports in config.clusters are added. List the ports of clusters that are registered through the API or the controller.
-  # 6443 is for clusters that are reached through their API server.
-  etcdPorts: [2379, 6443]
+  # A cluster that joins needs no port.
+  etcdPorts: [2379]
   # For stores on S3 and Azure, and on SFTP. The ports in the URLs of config.stores are added.
   s3Ports: [443]
   sftpPorts: [22]
@@ -429,9 +410,10 @@ networkPolicy:
   # The peers that receive traces.
   collector:
     - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } }
-  # The peers that may call the API, such as your gateway's pods. Unless the list is empty, it always includes this entry.
-  apiUsers:
-    - namespaceSelector: { matchLabels: { etcd-kloset/uses-api: 'true' } }
+  # The peers that may call the API. Unless the list is empty, it includes the namespaces with the label etcd-kloset/uses-api=true.
+  # Default: any peer with `httpRoute` or `ingress`, otherwise only those namespaces.
+  # apiUsers: [{ namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: gateway } } }]
+
   # Additional egress rules for all pods.
   extraEgress: []
 

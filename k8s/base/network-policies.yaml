@@ -64,7 +64,49 @@ spec:
   egress:
     - ports:
         - { protocol: TCP, port: 2379 }
-        - { protocol: TCP, port: 6443 }
+---
+# They reach a joined cluster through the replica of the API that holds the connection of its join job.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: to-relay
+  labels:
+    app.kubernetes.io/name: etcd-kloset
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: etcd-kloset
+    matchExpressions:
+      - { key: app.kubernetes.io/component, operator: In, values: [snapshot-worker, follower, api] }
+  policyTypes: [Egress]
+  egress:
+    - to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: etcd-kloset
+              app.kubernetes.io/component: api
+      ports: [{ protocol: TCP, port: 8080 }]
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: relay
+  labels:
+    app.kubernetes.io/name: etcd-kloset
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: etcd-kloset
+      app.kubernetes.io/component: api
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: etcd-kloset
+            matchExpressions:
+              - { key: app.kubernetes.io/component, operator: In, values: [snapshot-worker, follower, api] }
+      ports: [{ protocol: TCP, port: 8080 }]
 ---
 # The API may reach webhooks and OpenID Connect on the public internet. A private receiver needs its own rule and allowPrivate.
 apiVersion: networking.k8s.io/v1
@@ -140,8 +182,8 @@ spec:
       app.kubernetes.io/component: api
   policyTypes: [Ingress]
   ingress:
-    - from:
+    - ports: [{ protocol: TCP, port: 8080 }]
+      from:
         - namespaceSelector:
             matchLabels:
               etcd-kloset/uses-api: 'true'
-      ports: [{ protocol: TCP, port: 8080 }]

@@ -92,18 +92,32 @@ await describeWith(provideTool('helm'), 'the API of the chart', () => {
     await expect(render(changes, api)).rejects.toThrow('httpRoute needs');
   });
 
-  it("admits the labelled namespaces beside the gateway's", async () => {
-    const policy = (await render()).find(({ metadata }) => metadata.name === 'unnamed-to-api')!;
-    expect(policy.spec).toMatchObject({
-      ingress: [
-        {
-          from: [
-            { namespaceSelector: { matchLabels: { 'etcd-kloset/uses-api': 'true' } } },
-            { namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 'gateway' } } },
-          ],
-        },
-      ],
-    });
+  it('tells the gateway that its port takes WebSockets', async () => {
+    const service = (await render()).find(
+      ({ kind, metadata }) => kind === 'Service' && metadata.name === 'unnamed-api',
+    )!;
+    expect(service.spec).toHaveProperty('ports.0.appProtocol', 'kubernetes.io/ws');
+  });
+
+  const labelled = { namespaceSelector: { matchLabels: { 'etcd-kloset/uses-api': 'true' } } };
+  const gateway = { namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 'gateway' } } };
+  const ports = [{ protocol: 'TCP', port: 8080 }];
+  const ingress = { enabled: true, hosts: [{ host: 'backups.example.net' }], terminatesTlsElsewhere: true };
+
+  // Cilium's gateway matches no peer, so only a rule without `from` admits it.
+  it.each([
+    ['any peer with a route', {}, [{ ports }]],
+    ['any peer with an Ingress', { httpRoute: {}, ingress }, [{ ports }]],
+    ['the labelled namespaces without either', { httpRoute: {} }, [{ ports, from: [labelled] }]],
+    [
+      'only apiUsers and the labelled namespaces',
+      { networkPolicy: { apiUsers: [gateway] } },
+      [{ ports, from: [labelled, gateway] }],
+    ],
+    ['no peer if apiUsers is empty', { networkPolicy: { apiUsers: [] } }, undefined],
+  ])('admits %s', async (_, changes, rules) => {
+    const policy = (await render(changes)).find(({ metadata }) => metadata.name === 'unnamed-to-api');
+    expect(policy?.spec!['ingress']).toEqual(rules);
   });
 
   it.each([

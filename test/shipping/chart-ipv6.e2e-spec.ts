@@ -1,6 +1,4 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { chmodSync, cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { newApiKey } from '@etcd-kloset/platform';
 import {
@@ -14,12 +12,10 @@ import {
   run,
   temporaryFolder,
 } from '@etcd-kloset/testing';
-import { pollUntil } from '@etcd-kloset/timing';
 import { ServiceProcess } from '../e2e/support/services/service-process.ts';
 import { makeServicesStore } from '../e2e/support/services/test-store.ts';
 import { parseObjects } from './support/chart.ts';
 import { inRepository } from './support/repository.ts';
-import { expectTranscript } from '../e2e/support/transcript.ts';
 
 const folder = temporaryFolder();
 const at = (name: string): string => path.join(folder, name);
@@ -46,35 +42,20 @@ const POD = `
 
 const INSTALLER = inRepository('apps/installer/dist/main.js');
 
-/** Runs the program of the container host-files until it has written its file. */
-async function collectHostFiles(keyFile: string): Promise<void> {
-  const output = at('etc/host-files/files.json');
-  mkdirSync(path.dirname(output));
-  const options = [
-    `--root=${at('host')}`,
-    '--cluster=kubernetes',
-    `--key-file=${keyFile}`,
-    `--output=${output}`,
-  ];
-  const collector = spawn(process.execPath, [INSTALLER, 'host-files', ...options], {
-    stdio: ['ignore', 'ignore', 'inherit'],
-  });
-  const exit = once(collector, 'exit');
-  await pollUntil(() => existsSync(output) || collector.exitCode !== null);
-  collector.kill();
-  expect(await exit).toEqual([0, null]);
-}
-
 const tools = Promise.all([requireEtcd('3.5'), requireRedis(), provideTool('helm')]);
 await describeWith(tools, 'the all-in-one pod of the chart', ([{ etcd }, redis]) => {
   needs('root', 'mount', { program: 'ip' }).it(
-    'backs up a kubeadm node in an IPv6-only network, as a user that OpenShift assigns',
+    'backs up a cluster in an IPv6-only network, as a user that OpenShift assigns',
     async () => {
+      const tls = {
+        caFile: at('etc/tls/ca.crt'),
+        certFile: at('etc/tls/client.crt'),
+        keyFile: at('etc/tls/client.key'),
+      };
       const values = {
         image: { name: 'x' },
         allInOne: { enabled: true },
-        kubeadm: { enabled: true },
-        persistence: { existingClaim: 'backups' },
+        config: { clusters: { prod: { store: 'main', endpoints: ['https://[::1]:2379'], tls } } },
       };
       const objects = parseObjects(await helmTemplate(values));
       const configuration = objects.flatMap(({ data }) => data?.['etcd-kloset.yaml'] ?? [])[0]!;
@@ -89,12 +70,10 @@ await describeWith(tools, 'the all-in-one pod of the chart', ([{ etcd }, redis])
       );
       writeFileSync(at('etc/redis/url'), 'redis://[::1]:6379');
       cpSync(store.writerKeyFile, at('etc/keys/writer.key'));
-      cpSync(certificates.ca, at('etc/kubeadm/ca.crt'));
-      cpSync(client.cert, at('etc/kubeadm/healthcheck-client.crt'));
-      cpSync(client.key, at('etc/kubeadm/healthcheck-client.key'));
+      cpSync(certificates.ca, tls.caFile);
+      cpSync(client.cert, tls.certFile);
+      cpSync(client.key, tls.keyFile);
       cpSync(process.execPath, at('node'));
-      cpSync(certificates.ca, at('host/etc/kubernetes/pki/ca.crt'));
-      await collectHostFiles(store.writerKeyFile);
       // The kubelet gives Secrets and volumes to the fsGroup.
       chmodSync(folder, 0o755);
       await run('chown', ['-R', `0:${USER}`, at('etc')]);
@@ -115,7 +94,6 @@ await describeWith(tools, 'the all-in-one pod of the chart', ([{ etcd }, redis])
           CERT: certificates.server.cert,
           KEY: certificates.server.key,
           HOME: '/',
-          NODE_IP: '::1',
           ADMIN_KEY_HASH: hash,
           ETCD_KLOSET_OPS_PORT: '9464',
           ETCD_KLOSET_STATE: at('var/state'),
@@ -127,17 +105,9 @@ await describeWith(tools, 'the all-in-one pod of the chart', ([{ etcd }, redis])
           return (await run('nsenter', [`--target=${pod.pid}`, '--net', process.execPath, ...args], { env }))
             .stdout;
         };
-        const output = await runInPod(
-          INSTALLER,
-          'smoke-test',
-          '--cluster=kubernetes',
-          '--kubeadm-cluster=kubernetes',
-        );
-        expect(output).toMatch(/^ok +Backup of kubernetes.*\nok +Host files of kubernetes: 1 file/m);
-        expectTranscript('docs/services/kubernetes.md', 'smoke-test', output);
-        expect(output).toContain(
-          `etcd-kloset recover --ssh default --store ${at('var/lib/store')} --store-id `,
-        );
+        const output = await runInPod(INSTALLER, 'smoke-test');
+        expect(output).toMatch(/^ok +Backup of prod: .*proof: proven$/m);
+        expect(output).toContain(`--store ${at('var/lib/store')} --store-id `);
         expect(
           await runInPod('--print', "fetch('http://[::1]:9464/readyz').then((r) => r.status)"),
         ).toContain('200');

@@ -1,6 +1,7 @@
 import { describeWith, helmTemplate, provideTool } from '@etcd-kloset/testing';
+import { parse } from 'yaml';
 import { parseObjects } from './support/chart.ts';
-import { type Container, type KubeObject, mayReach } from './support/kube-object.ts';
+import { type KubeObject, mayReach } from './support/kube-object.ts';
 import { validateObjects } from './support/kube-schemas.ts';
 import { readPrintedValues } from './support/manual-values.ts';
 import { listPods, type Pod } from './support/pods.ts';
@@ -79,33 +80,30 @@ await describeWith(
       expect(Number(/--delay=(\d+)/.exec(args.join(' '))![1])).toBeGreaterThan(Number(preStop));
     });
 
-    it.each([
-      [true, 'api'],
-      [false, 'snapshot-worker'],
-    ])(
-      "gives the node's folders only to the collector of host files (allInOne: %s)",
-      async (enabled, service) => {
-        const all = await render({ kubeadm: { enabled: true }, allInOne: { enabled } });
-        const mountsHostFolder = ({ volumeMounts = [] }: Container): boolean =>
-          volumeMounts.some(({ name }) => name.startsWith('host-folder-'));
-        expect(
-          findPod(all, service)
-            .spec.containers.filter(mountsHostFolder)
-            .map(({ name }) => name),
-        ).toEqual(['host-files']);
-        expect(findPod(all, service).spec.containers.at(-1)!.volumeMounts).toContainEqual({
-          name: 'empty',
-          mountPath: '/host/var/lib/kubelet/pods',
-          readOnly: true,
-        });
-        expect(JSON.stringify(all).match(/"path":"\/etc\/kubernetes"/g)).toHaveLength(1);
-        expect(findPod(all, 'smoke-test').spec.containers[0]!.args).toContain('--kubeadm-cluster=kubernetes');
+    it.each([true, false])(
+      'mounts no folder of a node, and runs nothing as root (allInOne: %s)',
+      async (enabled) => {
+        for (const { spec } of listPods(await render({ allInOne: { enabled } }))) {
+          expect(spec.volumes?.filter(({ hostPath }) => hostPath) ?? []).toEqual([]);
+          expect(spec.securityContext).toMatchObject({ runAsNonRoot: true });
+          for (const { securityContext } of spec.containers)
+            expect(securityContext).not.toHaveProperty('runAsUser');
+        }
       },
     );
 
-    it('collects no host files if kubeadm.hostFolders is empty', async () => {
-      const all = await render({ kubeadm: { enabled: true, hostFolders: [] } });
-      expect(JSON.stringify(all)).not.toMatch(/host-files|hostFiles|--kubeadm-cluster/);
+    it("gives a join key the chart's pull secrets, unless it has its own", async () => {
+      const [fleet] = VALUES.config.api.joinKeys;
+      const joinKeys = [fleet, { ...fleet, name: 'public', imagePullSecrets: [] }];
+      const all = await render({
+        global: { imagePullSecrets: ['a', { name: 'b' }] },
+        image: { name: 'registry.example.net/etcd-kloset', pullSecrets: [{ name: 'b' }, { name: 'c' }] },
+        config: { ...VALUES.config, api: { ...VALUES.config.api, joinKeys } },
+      });
+      const [file] = all.flatMap(({ data }) => data?.['etcd-kloset.yaml'] ?? []);
+      expect(parse(file!)).toMatchObject({
+        api: { joinKeys: [{ imagePullSecrets: ['a', 'b', 'c'] }, { imagePullSecrets: [] }] },
+      });
     });
 
     it('renames the job when its immutable pod template changes', async () => {
@@ -151,16 +149,6 @@ await describeWith(
       expect(await validateObjects(separate)).toEqual([]);
       for (const service of ['store-keeper', 'follower', 'chunk-worker'])
         expect(findPod(separate, service).spec.containers[0]!.args).toEqual([service]);
-      const onControlPlane = listPods(separate).filter(({ spec }) =>
-        spec.volumes?.some(({ hostPath }) => hostPath),
-      );
-      expect(onControlPlane.map(({ name }) => name).sort()).toEqual([
-        'unnamed-api',
-        'unnamed-follower',
-        'unnamed-snapshot-worker',
-      ]);
-      for (const { spec } of onControlPlane)
-        expect(spec.nodeSelector).toEqual({ 'node-role.kubernetes.io/control-plane': '' });
     });
 
     it.each([
@@ -176,7 +164,7 @@ await describeWith(
       await expect(render(changes)).rejects.toThrow(message);
     });
 
-    describe('and a store on a volume of the cluster that it backs up', () => {
+    describe('and a join key whose store is on a volume of the cluster', () => {
       const renderOnVolume = (persistence: object, stores: object = {}): Promise<KubeObject[]> =>
         render({ persistence, config: { api: VALUES.config.api, stores } });
       const offsite = { url: 's3://backups/offsite' };

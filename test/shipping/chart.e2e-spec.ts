@@ -4,7 +4,13 @@ import path from 'node:path';
 import { CHART, describeWith, helmTemplate, HELM_METADATA, provideTool, run } from '@etcd-kloset/testing';
 import { parse, parseAllDocuments } from 'yaml';
 import { chartVariants, parseObjects } from './support/chart.ts';
-import { type KubeObject, mayReach, formatObjectName, type PodSpec } from './support/kube-object.ts';
+import {
+  type KubeObject,
+  mayReach,
+  mayReachPod,
+  formatObjectName,
+  type PodSpec,
+} from './support/kube-object.ts';
 import { validateObjects } from './support/kube-schemas.ts';
 import { buildKustomizations } from './support/kustomize.ts';
 import { type Pod, listPods } from './support/pods.ts';
@@ -137,17 +143,18 @@ await describeWith(
       expect(limits).toEqual(['512MiB', '1024MiB', '1430MiB', '1024MiB']);
     });
 
-    it('lets the services that read etcd reach API servers, for port-forwarding', async () => {
-      const manifests = await helmTemplate({ follower: { enabled: true } });
-      const objects = parseAllDocuments(manifests).map((each) => each.toJS() as KubeObject);
-      const mayReachApiServer = (component: string): boolean =>
-        listPods(objects).some(
-          ({ labels }) =>
-            labels['app.kubernetes.io/component'] === component &&
-            mayReach(objects, labels, '10.1.2.3', 6443),
-        );
-      const components = ['api', 'snapshot-worker', 'follower', 'chunk-worker'];
-      expect(components.map(mayReachApiServer)).toEqual([true, true, true, false]);
+    it('lets only the services that read etcd reach the relay in the pods of the API', async () => {
+      const values = { follower: { enabled: true }, config: { api: { listen: { port: 8088 } } } };
+      const objects = parseObjects(await helmTemplate(values));
+      const pods = listPods(objects);
+      const listClients = (target: string, port: number): string[] => {
+        const { labels } = pods.find(({ name }) => name === `unnamed-${target}`)!;
+        const clients = pods.filter((pod) => mayReachPod(objects, pod.labels, labels, port));
+        return clients.map(({ name }) => name.replace('unnamed-', '')).sort();
+      };
+      expect(listClients('api', 8088)).toEqual(['api', 'follower', 'snapshot-worker']);
+      expect([listClients('api', 9464), listClients('follower', 8088)]).toEqual([[], []]);
+      expect(pods.filter(({ labels }) => mayReach(objects, labels, '10.1.2.3', 6443))).toEqual([]);
     });
 
     it('allows traffic to the nodes of Azure Managed Redis', async () => {

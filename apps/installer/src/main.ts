@@ -1,4 +1,4 @@
-/* The helper containers of the Helm chart: `installer setup`, `smoke-test` and `host-files`. The chart's templates pass the options. */
+/* The helper containers of the Helm chart: `installer setup` and `smoke-test`. The chart's templates pass the options. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { formatFatalError } from '@etcd-kloset/platform';
@@ -18,39 +18,28 @@ async function run([command, ...args]: readonly string[], env: NodeJS.ProcessEnv
     await ensureSecretsAndStore(args, env, await createInClusterSecretsClient(env), log);
     return 0;
   }
-  if (command === 'host-files')
-    return (await import('./collect-host-files.ts')).runHostFileCollectorLoop(args, log);
   const { API_URL: url, API_KEY: apiKey, API_PUBLIC_KEY: publicKey } = env;
   if (command !== 'smoke-test' || url === undefined || apiKey === undefined)
     throw new InstallerError(
       'installer.usage',
-      'Run `installer setup`, `installer host-files`, or `installer smoke-test` with API_URL and API_KEY.',
+      'Run `installer setup`, or `installer smoke-test` with API_URL and API_KEY.',
     );
   const repeatableOption = { type: 'string', multiple: true } as const;
   const {
     cluster: clusterNames = [],
     webhook: webhookNames = [],
     delay: startDelaySeconds = '0',
-    'kubeadm-cluster': kubeadmCluster,
   } = parseArgs({
     args,
     options: {
       cluster: repeatableOption,
       webhook: repeatableOption,
       delay: { type: 'string' },
-      'kubeadm-cluster': { type: 'string' },
     },
   }).values;
   const client = await (await import('./connect-to-api.ts')).connectToApi(url, apiKey, publicKey);
   await sleep(Number(startDelaySeconds) * 1000);
-  return (await runSmokeTest(client, {
-    clusters: clusterNames,
-    kubeadmCluster,
-    webhooks: webhookNames,
-    log,
-  }))
-    ? 0
-    : 1;
+  return (await runSmokeTest(client, { clusters: clusterNames, webhooks: webhookNames, log })) ? 0 : 1;
 }
 
 try {

@@ -12,20 +12,25 @@ async function runWithJob(
   states: object[],
   retryTimeoutMs = Infinity,
   attachments?: readonly string[],
+  pages?: object[][],
 ): Promise<[passed: boolean, output: string]> {
   const fetch = (request: Request | URL | string): Promise<Response> => {
     const { url } = request as Request;
+    if (new URL(url).pathname === '/v1/clusters') {
+      const items = pages!.shift();
+      return Promise.resolve(Response.json({ items, next: pages!.length > 0 ? 'more' : undefined }));
+    }
     const other = {
       job: { id: 'j1' },
       sheet: 'The sheet',
+      join: attachments && {},
       attachments: attachments?.map((name) => ({ name })),
     };
     return Promise.resolve(Response.json(url.includes('/jobs/') ? states.shift() : other));
   };
   const lines: string[] = [];
   const options = {
-    clusters: ['prod'],
-    kubeadmCluster: attachments && 'prod',
+    clusters: pages === undefined ? ['prod'] : [],
     webhooks: [],
     retryTimeoutMs,
     log: (line: string) => void lines.push(line),
@@ -46,11 +51,36 @@ describe('the smoke test', () => {
 
   it.each([
     [['etc/kubernetes/pki/ca.key'], true, /^ok +Host files of prod: 1 file/m],
-    [['notes.txt'], false, /^FAILED +Host files of prod: .*kubeadm\.hostFolders/m],
-  ])('checks that a kubeadm backup with %j has host files', async (attachments, passes, line) => {
-    expect(await runWithJob([committed('proven')], Infinity, attachments)).toEqual([
-      passes,
-      expect.stringMatching(line),
+    [['notes.txt'], false, /^FAILED +Host files of prod: .*log of the join job/m],
+  ])(
+    'checks that the backup of a joined cluster with %j has host files',
+    async (attachments, passes, line) => {
+      expect(await runWithJob([committed('proven')], Infinity, attachments)).toEqual([
+        passes,
+        expect.stringMatching(line),
+      ]);
+    },
+  );
+
+  const cluster = (name: string, status: string, more: object = {}): object => ({
+    name,
+    endpoints: ['https://10.0.0.1:2379'],
+    status: { health: { status } },
+    ...more,
+  });
+  const notBackedUp = [
+    cluster('edge', 'healthy', { endpoints: [] }),
+    cluster('off', 'suspended', { suspended: true }),
+  ];
+
+  it.each([
+    ['ok      Backup of b:', [[...notBackedUp, cluster('a', 'unhealthy')], [cluster('b', 'healthy')]]],
+    ['ok      Backup of a:', [[...notBackedUp, cluster('a', 'unhealthy')], [cluster('b', 'starting')]]],
+    ['skipped No backup was tested', [notBackedUp]],
+  ])('prefers a healthy cluster if none is named, and prints "%s"', async (line, pages) => {
+    expect(await runWithJob([committed('proven')], Infinity, undefined, pages)).toEqual([
+      true,
+      expect.stringContaining(line),
     ]);
   });
 

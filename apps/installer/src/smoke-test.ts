@@ -5,13 +5,15 @@ import { pollUntil } from '@etcd-kloset/timing';
 
 const POLL_MS = 1000;
 const CONNECT_ATTEMPTS = 120;
-/** The smoke test has its own retry timeout, because the services retry for an hour while a store is unavailable. */
-const RETRY_TIMEOUT_MS = 60_000;
+/**
+ * The smoke test has its own retry timeout, because the services retry for an hour while a store is unavailable. It
+ * covers the time in which the join jobs reconnect after an upgrade.
+ */
+const RETRY_TIMEOUT_MS = 120_000;
 
 export interface SmokeTest {
+  /** If the list is empty, the test chooses one of the clusters that have joined or were registered. */
   readonly clusters: readonly string[];
-  /** The cluster whose backup must have the files of a kubeadm host. */
-  readonly kubeadmCluster?: string | undefined;
   readonly webhooks: readonly string[];
   readonly log: (line: string) => void;
   /** How long a backup may keep failing before the test reports its error. */
@@ -31,11 +33,12 @@ interface Outcome {
  */
 export async function runSmokeTest(
   client: KlosetClient,
-  { clusters, kubeadmCluster, webhooks, log, retryTimeoutMs = RETRY_TIMEOUT_MS }: SmokeTest,
+  { clusters: namedClusters, webhooks, log, retryTimeoutMs = RETRY_TIMEOUT_MS }: SmokeTest,
 ): Promise<boolean> {
   await waitForApi(client);
   log('ok      The API accepts the admin key.');
-  if (clusters.length === 0) log('skipped No backup was tested, because the configuration has no cluster.');
+  const clusters = namedClusters.length > 0 ? namedClusters : await chooseCluster(client);
+  if (clusters.length === 0) log('skipped No backup was tested, because the services back up no cluster.');
   let allPassed = true;
   const reportCheck = (subject: string, { passed, detail }: Outcome): void => {
     log(`${passed ? 'ok     ' : 'FAILED '} ${subject}: ${detail}`);
@@ -47,7 +50,8 @@ export async function runSmokeTest(
     reportCheck(`Backup of ${cluster}`, outcome);
     if (snapshot === undefined) continue;
     const snapshotRequestParams = { path: { snapshot }, query: { cluster } };
-    if (cluster === kubeadmCluster) {
+    const { join } = await bodyOf(client.GET('/v1/clusters/{cluster}', { params: { path: { cluster } } }));
+    if (join !== undefined) {
       const { attachments } = await bodyOf(
         client.GET('/v1/snapshots/{snapshot}', { params: snapshotRequestParams }),
       );
@@ -64,6 +68,25 @@ export async function runSmokeTest(
   return allPassed;
 }
 
+/**
+ * Returns at most one cluster that the services back up. A healthy one is preferred, because the test is about the
+ * installation, and should not fail for the outage of one cluster in a fleet.
+ */
+async function chooseCluster(client: KlosetClient): Promise<string[]> {
+  const unhealthyNames: string[] = [];
+  let cursor: string | undefined;
+  do {
+    const page = await bodyOf(client.GET('/v1/clusters', { params: { query: { cursor } } }));
+    for (const { name, endpoints, suspended, status } of page.items) {
+      if (endpoints.length === 0 || suspended === true) continue;
+      if (status.health.status === 'healthy') return [name];
+      unhealthyNames.push(name);
+    }
+    cursor = page.next;
+  } while (cursor !== undefined);
+  return unhealthyNames.slice(0, 1);
+}
+
 function checkBackupHasPkiFiles(names: readonly string[]): Outcome {
   return names.some((name) => name.startsWith('etc/kubernetes/pki/'))
     ? {
@@ -73,7 +96,7 @@ function checkBackupHasPkiFiles(names: readonly string[]): Outcome {
     : {
         passed: false,
         detail:
-          'the backup has none, so lost hosts could not be replaced. The log of the container host-files names the cause. If a folder is missing, add it to kubeadm.hostFolders.',
+          'the backup has none, so lost hosts could not be replaced. The log of the join job names the cause.',
       };
 }
 

@@ -5,13 +5,7 @@ import {
   isExtraBaseSnapshot,
   KlosetStoreError,
 } from '@etcd-kloset/kloset';
-import {
-  draftSnapshot,
-  type MakeSink,
-  parseJoinedHostFiles,
-  readCollectedHostFiles,
-  type SnapshotDraft,
-} from '@etcd-kloset/backup';
+import { draftSnapshot, type MakeSink, parseJoinedHostFiles, type SnapshotDraft } from '@etcd-kloset/backup';
 import {
   getActiveTraceparent,
   resolveAttachments,
@@ -126,12 +120,7 @@ async function readClusterIntoDraft(
   const { limits, secrets: secretsConfig } = config;
   const { credentials, attachments, hostFiles: joinedHostFiles } = await registry.readSecrets(definition);
   const warn = (sentence: string): void => log.warn(sentence);
-  const hostFiles =
-    definition.hostFiles === undefined
-      ? joinedHostFiles === undefined
-        ? []
-        : parseJoinedHostFiles(joinedHostFiles)
-      : await readCollectedHostFiles(definition.hostFiles, ring, definition.name, warn);
+  const hostFiles = joinedHostFiles === undefined ? [] : parseJoinedHostFiles(joinedHostFiles);
   return await draftSnapshot({
     store,
     ring,

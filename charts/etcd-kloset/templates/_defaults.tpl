@@ -5,7 +5,7 @@ so every template includes this first. Including it again changes nothing.
 {{- define "etcd-kloset.applyDefaults" -}}
 {{- $values := .Values }}
 {{- /* `helm upgrade --reuse-values` omits sections that the installed chart version did not have. */}}
-{{- range list "setup" "allInOne" "kubeadm" "webhookSecrets" "proxy" "trustedCA" "httpRoute" }}
+{{- range list "setup" "allInOne" "webhookSecrets" "proxy" "trustedCA" "httpRoute" }}
 {{- if not (hasKey $values .) }}{{ $_ := set $values . dict }}{{ end }}
 {{- end }}
 {{- include "etcd-kloset.setDefault" (list $values.controller "restores" dict) }}
@@ -40,16 +40,11 @@ so every template includes this first. Including it again changes nothing.
 {{- end }}
 {{- end }}
 {{- end }}
+{{- $pullSecrets := list }}
+{{- range (include "etcd-kloset.pullSecrets" . | fromYaml).imagePullSecrets }}{{ $pullSecrets = append $pullSecrets .name }}{{ end }}
 {{- range $config.api.joinKeys }}
 {{- include "etcd-kloset.setDefault" (list . "image" (include "etcd-kloset.image" (dict "root" $ "service" "cli") | fromYaml).image) }}
-{{- end }}
-{{- if $values.kubeadm.enabled }}
-{{- include "etcd-kloset.setDefault" (list $config "clusters" dict) }}
-{{- include "etcd-kloset.setDefault" (list $config.clusters $values.kubeadm.name $values.kubeadm.cluster) }}
-{{- include "etcd-kloset.setDefault" (list $values.kubeadm "hostFolders" (list "/etc/kubernetes" "/var/lib/kubelet")) }}
-{{- if $values.kubeadm.hostFolders }}
-{{- include "etcd-kloset.setDefault" (list (get $config.clusters $values.kubeadm.name) "hostFiles" "/etc/etcd-kloset/host-files/files.json") }}
-{{- end }}
+{{- if $pullSecrets }}{{ include "etcd-kloset.setDefault" (list . "imagePullSecrets" $pullSecrets) }}{{ end }}
 {{- end }}
 {{- end }}
 
@@ -124,14 +119,17 @@ so every template includes this first. Including it again changes nothing.
 {{- fail (printf "setup.store is %q, but config.stores has no such store." $.Values.setup.store) }}
 {{- end }}
 {{- end }}
-{{- if and .Values.kubeadm.enabled (not (or .Values.persistence.existingClaim .Values.persistence.volumeName)) }}
-{{- $store := get .Values.config.stores (get .Values.config.clusters .Values.kubeadm.name).store | default dict }}
+{{- /* The chart cannot tell with which key its own cluster joins, so the rule holds for all of them. */}}
+{{- if not (or .Values.persistence.existingClaim .Values.persistence.volumeName) }}
+{{- range .Values.config.api.joinKeys }}
+{{- $store := get $.Values.config.stores .store | default dict }}
 {{- $urls := list $store.url }}
 {{- range $store.replicateTo }}{{ $urls = append $urls (dig . "url" "" $.Values.config.stores) }}{{ end }}
 {{- $isOnlyOnClaim := true }}
 {{- range $urls }}{{ if not (regexMatch "^(file://)?/var/lib/etcd-kloset(/|$)" (toString .)) }}{{ $isOnlyOnClaim = false }}{{ end }}{{ end }}
 {{- if $isOnlyOnClaim }}
-{{- fail (printf "The only backups of this cluster would be on a volume that it provisions itself, and would be lost with it. Give the store an S3, Azure or SFTP URL, or name a volume that you can read without the cluster in persistence.volumeName or persistence.existingClaim. For an existing installation, `kubectl -n %s get pvc %s` shows the volume's name." .Release.Namespace (include "etcd-kloset.claimName" .)) }}
+{{- fail (printf "The only backups of the clusters that join with the key %v, which may include this cluster, would be on a volume that this cluster provisions, and would be lost with it. Give the store an S3, Azure or SFTP URL, or name a volume that you can read without the cluster in persistence.volumeName or persistence.existingClaim. For an existing installation, `kubectl -n %s get pvc %s` shows the volume's name." .name $.Release.Namespace (include "etcd-kloset.claimName" $)) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

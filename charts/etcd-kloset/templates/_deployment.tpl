@@ -8,7 +8,7 @@ With `allInOne`, the API's Deployment runs all workers too, and mounts their key
 {{- $all := .root.Values }}
 {{- $own := .values }}
 {{- $name := printf "%s-%s" (include "etcd-kloset.fullname" .root) .service }}
-{{- $readsClusters := not (empty (include "etcd-kloset.connectsToEtcd" .service)) }}
+{{- $readsClusters := has .service (list "api" "snapshot-worker" "follower") }}
 {{- $readsDefinitions := or $readsClusters (has .service (list "store-keeper" "controller")) }}
 {{- $hasWriterKey := has .service (list "api" "snapshot-worker" "chunk-worker" "follower") }}
 {{- $isController := eq .service "controller" }}
@@ -17,8 +17,6 @@ With `allInOne`, the API's Deployment runs all workers too, and mounts their key
 {{- $isAllInOne := and $all.allInOne.enabled (eq .service "api") }}
 {{- $hasMaintenanceKey := or (eq .service "store-keeper") (and $isAllInOne $all.maintenance.enabled) }}
 {{- $hasOwnerKey := or (eq .service "drill-worker") (and $isAllInOne $all.drillWorker.enabled) (and (eq .service "api") $all.ownerKey.mountInApi) }}
-{{- $hasNodeCertificates := and $all.kubeadm.enabled $readsClusters }}
-{{- $collectsHostFiles := and $all.kubeadm.enabled $all.kubeadm.hostFolders (or $isAllInOne (eq .service "snapshot-worker")) }}
 {{- $redisTlsFiles := list }}
 {{- range pick ($all.config.redis.tls | default dict) "caFile" "certFile" "keyFile" }}
 {{- if eq (dir .) "/etc/etcd-kloset/redis" }}{{ $redisTlsFiles = append $redisTlsFiles (base .) }}{{ end }}
@@ -144,12 +142,6 @@ spec:
             {{- if $hasWriterKey }}
             - { name: keys, mountPath: /etc/etcd-kloset/keys, readOnly: true }
             {{- end }}
-            {{- if $hasNodeCertificates }}
-            - { name: kubeadm, mountPath: /etc/etcd-kloset/kubeadm, readOnly: true }
-            {{- end }}
-            {{- if $collectsHostFiles }}
-            - { name: host-files, mountPath: /etc/etcd-kloset/host-files, readOnly: true }
-            {{- end }}
             {{- if $hasMaintenanceKey }}
             - { name: keeper, mountPath: /etc/etcd-kloset/keeper, readOnly: true }
             {{- end }}
@@ -181,12 +173,6 @@ spec:
             {{- with $extraMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-        {{- if $hasNodeCertificates }}
-        {{- include "etcd-kloset.kubeadmContainer" . | nindent 8 }}
-        {{- end }}
-        {{- if $collectsHostFiles }}
-        {{- include "etcd-kloset.hostFilesContainer" . | nindent 8 }}
-        {{- end }}
       # defaultMode 288 is octal 0440.
       volumes:
         {{- if and $all.persistence.enabled (not $isController) }}
@@ -202,12 +188,6 @@ spec:
         {{- end }}
         {{- if $hasWriterKey }}
         - { name: keys, secret: { secretName: {{ $all.writerKey.existingSecret }}, defaultMode: 288 } }
-        {{- end }}
-        {{- if $hasNodeCertificates }}
-        {{- include "etcd-kloset.kubeadmVolumes" . | nindent 8 }}
-        {{- end }}
-        {{- if $collectsHostFiles }}
-        {{- include "etcd-kloset.hostFilesVolumes" . | nindent 8 }}
         {{- end }}
         {{- if $hasMaintenanceKey }}
         - { name: keeper, secret: { secretName: {{ $all.maintenanceKey.existingSecret }}, defaultMode: 288 } }

@@ -1,17 +1,5 @@
 {{/* Parts that the pods of the services, the setup job and the test share. Each takes `root`, `service` and the service's `values`. */}}
 
-{{/* The user's tolerations, and with `kubeadm` one for control-plane nodes, which may be the only nodes. */}}
-{{- define "etcd-kloset.tolerations" -}}
-{{- $tolerations := .values.tolerations | default .root.Values.tolerations }}
-{{- if .root.Values.kubeadm.enabled }}
-{{- $tolerations = append $tolerations (dict "key" "node-role.kubernetes.io/control-plane" "operator" "Exists" "effect" "NoSchedule") }}
-{{- end }}
-{{- with $tolerations -}}
-tolerations:
-  {{- toYaml . | nindent 2 }}
-{{- end }}
-{{- end }}
-
 {{/* Not empty on OpenShift, which gives each namespace a range of user ids and rejects pods that ask for others. */}}
 {{- define "etcd-kloset.assignsUserIds" -}}
 {{- $mode := dig "compatibility" "openshift" "adaptSecurityContext" "auto" (.Values.global | default dict) }}
@@ -33,16 +21,13 @@ priorityClassName: {{ . }}
 {{- if include "etcd-kloset.assignsUserIds" .root }}{{ $security = omit $security "runAsUser" "runAsGroup" "fsGroup" }}{{ end }}
 securityContext:
   {{- toYaml $security | nindent 2 }}
-{{- $nodeSelector := deepCopy ($own.nodeSelector | default $all.nodeSelector) }}
-{{- if and $all.kubeadm.enabled (or $isOnOneNode (include "etcd-kloset.connectsToEtcd" .service)) }}
-{{- $_ := set $nodeSelector "node-role.kubernetes.io/control-plane" "" }}
-{{- end }}
-{{- with $nodeSelector }}
+{{- with $own.nodeSelector | default $all.nodeSelector }}
 nodeSelector:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- with include "etcd-kloset.tolerations" . }}
-{{ . }}
+{{- with $own.tolerations | default $all.tolerations }}
+tolerations:
+  {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- $affinity := deepCopy ($own.affinity | default $all.affinity) }}
 {{- if $isOnOneNode }}
@@ -56,7 +41,7 @@ affinity:
 {{- end }}
 {{- end }}
 
-{{/* List items for the variables that depend on `kubeadm`, `setup`, `proxy` and `trustedCA`, followed by the user's own. */}}
+{{/* List items for the variables that depend on `setup`, `proxy` and `trustedCA`, followed by the user's own. */}}
 {{- define "etcd-kloset.optionalEnv" -}}
 {{- $all := .root.Values }}
 {{- $env := concat $all.extraEnv (.values.extraEnv | default list) }}
@@ -70,9 +55,6 @@ affinity:
 {{- if and $all.setup.recipient (include "etcd-kloset.needsStoreCredentials" .) (not (has "AWS_SHARED_CREDENTIALS_FILE" $names)) }}
 {{- $env = prepend $env (dict "name" "AWS_SHARED_CREDENTIALS_FILE" "value" "/etc/etcd-kloset/stores/aws") }}
 {{- end }}
-{{- if and $all.kubeadm.enabled (not (has "NODE_IP" $names)) }}
-{{- $env = prepend $env (dict "name" "NODE_IP" "valueFrom" (dict "fieldRef" (dict "fieldPath" "status.hostIP"))) }}
-{{- end }}
 {{- with $env }}{{ toYaml . }}{{ end }}
 {{- end }}
 
@@ -80,11 +62,6 @@ affinity:
 {{- if not (has .service (list "chunk-worker" "controller")) }}
 {{- include "etcd-kloset.hasStore" (dict "root" .root "kind" "s3") }}{{ include "etcd-kloset.hasStore" (dict "root" .root "kind" "sftp") }}
 {{- end }}
-{{- end }}
-
-{{/* Takes the name of a service. */}}
-{{- define "etcd-kloset.connectsToEtcd" -}}
-{{- if has . (list "api" "snapshot-worker" "follower") }}true{{ end }}
 {{- end }}
 
 {{/* The service account of a service. It is not rendered if the user names one account for all pods. */}}

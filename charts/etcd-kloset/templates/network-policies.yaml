@@ -3,6 +3,9 @@
 {{- $name := include "etcd-kloset.fullname" . }}
 {{- $ours := include "etcd-kloset.selector" . | fromYaml }}
 {{- $all := .Values.networkPolicy.wholeNamespace | ternary dict (dict "matchLabels" $ours) }}
+{{- $withOurLabels := toYaml (dict "matchLabels" $ours) }}
+{{- $api := printf "%s\n  app.kubernetes.io/component: api" $withOurLabels }}
+{{- $etcdReaders := printf "%s\nmatchExpressions:\n  - { key: app.kubernetes.io/component, operator: In, values: [snapshot-worker, follower, api] }" $withOurLabels }}
 # All traffic is denied unless a policy below allows it. Add `to` to the egress rules where you know the addresses.
 #
 # A store on a volume needs no policy, because the node mounts it.
@@ -73,10 +76,7 @@ metadata:
     {{- include "etcd-kloset.labels" . | nindent 4 }}
 spec:
   podSelector:
-    matchLabels:
-      {{- toYaml $ours | nindent 6 }}
-    matchExpressions:
-      - { key: app.kubernetes.io/component, operator: In, values: [snapshot-worker, follower, api] }
+    {{- $etcdReaders | nindent 4 }}
   policyTypes: [Egress]
   egress:
     {{- $endpoints := list }}
@@ -84,6 +84,39 @@ spec:
     {{- range .endpoints }}{{ if regexMatch ":[0-9]+/?$" . }}{{ $endpoints = append $endpoints . }}{{ end }}{{ end }}
     {{- end }}
     - {{ include "etcd-kloset.portsWithUrls" (dict "ports" .Values.networkPolicy.etcdPorts "urls" $endpoints) | indent 6 | trim }}
+---
+# They reach a joined cluster through the replica of the API that holds the connection of its join job.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}-to-relay
+  labels:
+    {{- include "etcd-kloset.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    {{- $etcdReaders | nindent 4 }}
+  policyTypes: [Egress]
+  egress:
+    - to:
+        - podSelector:
+            {{- $api | nindent 12 }}
+      ports: [{ protocol: TCP, port: {{ .Values.config.api.listen.port }} }]
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}-relay
+  labels:
+    {{- include "etcd-kloset.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    {{- $api | nindent 4 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            {{- $etcdReaders | nindent 12 }}
+      ports: [{ protocol: TCP, port: {{ .Values.config.api.listen.port }} }]
 ---
 # The API may reach webhooks and OpenID Connect on the public internet. A private receiver needs its own rule and allowPrivate.
 apiVersion: networking.k8s.io/v1
@@ -94,9 +127,7 @@ metadata:
     {{- include "etcd-kloset.labels" . | nindent 4 }}
 spec:
   podSelector:
-    matchLabels:
-      {{- toYaml $ours | nindent 6 }}
-      app.kubernetes.io/component: api
+    {{- $api | nindent 4 }}
   policyTypes: [Egress]
   egress:
     - to:
@@ -165,11 +196,17 @@ spec:
         {{- toYaml . | nindent 8 }}
       ports: [{ protocol: TCP, port: {{ $.Values.config.ops.port }} }]
 {{- end }}
-{{- with .Values.networkPolicy.apiUsers }}
----
-{{- /* Helm replaces lists, so a list with a gateway's pods would otherwise cut off the clients in the cluster. */}}
 {{- $labelledNamespaces := dict "namespaceSelector" (dict "matchLabels" (dict "etcd-kloset/uses-api" "true")) }}
+{{- $hasApiUsers := hasKey .Values.networkPolicy "apiUsers" }}
+{{- with $hasApiUsers | ternary .Values.networkPolicy.apiUsers (list $labelledNamespaces) }}
+---
+{{- /* No peer matches the traffic of Cilium's gateway, which has an identity of its own. Only a rule without `from` admits it. */}}
+{{- $admitsAll := and (not $hasApiUsers) (or $.Values.httpRoute.enabled $.Values.ingress.enabled) }}
+{{- if $admitsAll }}
+# The API is published, and checks the key of each request, so any peer may call it.
+{{- else }}
 # These peers may call the API. A gateway or an ingress controller must be one of them.
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -178,13 +215,13 @@ metadata:
     {{- include "etcd-kloset.labels" $ | nindent 4 }}
 spec:
   podSelector:
-    matchLabels:
-      {{- toYaml $ours | nindent 6 }}
-      app.kubernetes.io/component: api
+    {{- $api | nindent 4 }}
   policyTypes: [Ingress]
   ingress:
-    - from:
+    - ports: [{ protocol: TCP, port: {{ $.Values.config.api.listen.port }} }]
+      {{- if not $admitsAll }}
+      from:
         {{- prepend . $labelledNamespaces | uniq | toYaml | nindent 8 }}
-      ports: [{ protocol: TCP, port: {{ $.Values.config.api.listen.port }} }]
+      {{- end }}
 {{- end }}
 {{- end }}

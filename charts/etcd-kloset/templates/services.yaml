@@ -21,5 +21,6 @@ spec:
     {{- include "etcd-kloset.selector" . | nindent 4 }}
     app.kubernetes.io/component: api
   ports:
-    - { name: http, port: {{ .Values.service.port }}, targetPort: http }
+    {{- /* Some gateways pass the WebSockets of the join jobs only to a port with this protocol, which includes plain HTTP. */}}
+    - { name: http, port: {{ .Values.service.port }}, targetPort: http{{ if .Values.httpRoute.enabled }}, appProtocol: kubernetes.io/ws{{ end }} }
     - { name: ops, port: 9464, targetPort: ops }

@@ -28,9 +28,6 @@ spec:
         {{- range $cluster, $_ := .Values.config.clusters }}
         - {{ printf "--cluster=%s" $cluster | quote }}
         {{- end }}
-        {{- if and .Values.kubeadm.enabled .Values.kubeadm.hostFolders }}
-        - {{ printf "--kubeadm-cluster=%s" .Values.kubeadm.name | quote }}
-        {{- end }}
         {{- range .Values.config.webhooks }}
         - --webhook={{ .name }}
         {{- end }}

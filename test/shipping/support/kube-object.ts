@@ -44,6 +44,8 @@ export function selects({ matchLabels = {}, matchExpressions = [] }: Selector, l
   );
 }
 
+type EgressRule = NonNullable<INetworkPolicySpec['egress']>[number];
+
 interface Egress {
   readonly to?: readonly {
     readonly ipBlock?: { readonly cidr: string; readonly except?: readonly string[] };
@@ -77,6 +79,25 @@ export function mayReach(
           ({ ipBlock }) => ipBlock !== undefined && isIn(ipBlock.cidr) && !ipBlock.except?.some(isIn),
         ) !== false,
     );
+}
+
+/** Whether the network policies let one pod connect to another of its namespace. Namespace selectors match neither. */
+export function mayReachPod(objects: readonly KubeObject[], from: Labels, to: Labels, port: number): boolean {
+  const policies = objects
+    .filter(({ kind }) => kind === 'NetworkPolicy')
+    .map(({ spec }) => spec as INetworkPolicySpec);
+  const listPoliciesOf = (labels: Labels): INetworkPolicySpec[] =>
+    policies.filter(({ podSelector }) => selects(podSelector!, labels));
+  const allows = ({ ports }: EgressRule, peers: EgressRule['to'], labels: Labels): boolean =>
+    ports?.some((each) => each.port === port) !== false &&
+    peers?.some(
+      ({ podSelector, namespaceSelector }) =>
+        namespaceSelector === undefined && podSelector !== undefined && selects(podSelector, labels),
+    ) !== false;
+  return (
+    listPoliciesOf(from).some(({ egress = [] }) => egress.some((rule) => allows(rule, rule.to, to))) &&
+    listPoliciesOf(to).some(({ ingress = [] }) => ingress.some((rule) => allows(rule, rule.from, from)))
+  );
 }
 
 /** Formats an object for messages, such as `Deployment etcd-kloset/api`. */

@@ -319,14 +319,11 @@ export class ClusterEvidenceService {
 
 function findCertificateSource({
   labels,
-  hostFiles,
   storedSecrets,
   join,
 }: RegisteredCluster): ClusterEvidence['certificateSource'] {
   if (join?.member !== undefined) return 'join-job';
-  // The Helm chart mounts the certificate of the host on which it collects the host files.
-  if (storedSecrets?.credentials?.certificateExpiresAt === undefined)
-    return hostFiles === undefined ? 'file' : 'host';
+  if (storedSecrets?.credentials?.certificateExpiresAt === undefined) return 'file';
   return labels[TARGET_UID] === undefined ? 'stored-copy' : 'secret';
 }
 

@@ -9,10 +9,8 @@ export {
   collectHostFiles,
   type EncryptedHostFiles,
   encryptedHostFilesSchema,
-  HostFileCollector,
   MAX_JOINED_HOST_FILES_BYTES,
   parseJoinedHostFiles,
-  readCollectedHostFiles,
 } from './attachments/collected-host-files.ts';
 export { backupCluster } from './backup.ts';
 export { type BackupOptions, createBackupThreads, draftSnapshot, type MakeSink } from './draft-snapshot.ts';

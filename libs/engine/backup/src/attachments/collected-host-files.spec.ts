@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import {
@@ -8,7 +8,7 @@ import {
   issueWriterCredential,
   createOwnerRing,
 } from '@etcd-kloset/kloset';
-import { HostFileCollector, readCollectedHostFiles } from './collected-host-files.ts';
+import { collectHostFiles, parseJoinedHostFiles } from './collected-host-files.ts';
 import { type EncryptedAttachment } from './read-attachments.ts';
 
 const bundle = createMasterBundle();
@@ -16,29 +16,17 @@ const writer = createCredentialRing(issueWriterCredential(bundle));
 const CA_KEY = 'etc/kubernetes/pki/ca.key';
 
 let root: string;
-let outputFile: string;
-let collector: HostFileCollector;
-let warnings: string[];
 beforeEach(() => {
   root = mkdtempSync(path.join(tmpdir(), 'etcd-kloset-collector-'));
-  outputFile = path.join(root, 'files.json');
-  warnings = [];
   mkdirSync(path.join(root, 'etc/kubernetes/pki'), { recursive: true });
   writeFileSync(path.join(root, CA_KEY), 'the private key', { mode: 0o600 });
-  const openKeyRing = () => Promise.resolve(writer);
-  collector = new HostFileCollector({
-    preset: 'kubeadm',
-    root,
-    cluster: 'prod',
-    openKeyRing,
-    outputFile,
-    log: () => undefined,
-  });
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-const read = (cluster = 'prod'): Promise<EncryptedAttachment[]> =>
-  readCollectedHostFiles(outputFile, writer, cluster, (warning) => warnings.push(warning));
+const collect = (): ReturnType<typeof collectHostFiles> =>
+  collectHostFiles('kubeadm', root, writer, writer.getClusterId('prod'));
+const read = async (): Promise<EncryptedAttachment[]> =>
+  parseJoinedHostFiles(JSON.stringify((await collect()).encrypt()));
 const decrypt = async (
   { name, encrypted }: EncryptedAttachment,
   ring = createOwnerRing(bundle),
@@ -48,7 +36,6 @@ const decrypt = async (
 describe('collected host files', () => {
   it('keep their paths, modes and links, and only the owner can decrypt them', async () => {
     symlinkSync('ca.key', path.join(root, 'etc/kubernetes/pki/link.key'));
-    await collector.collectToEncryptedFile();
     const files = await read();
     expect(files).toMatchObject([
       { name: CA_KEY, mode: 0o600, wholePath: true },
@@ -65,41 +52,19 @@ describe('collected host files', () => {
     };
     mkdirSync(path.join(root, path.dirname(name)));
     writeFileSync(path.join(root, name), JSON.stringify({ apiVersion: 'v1', kind: 'Pod', spec }));
-    await collector.collectToEncryptedFile();
     expect(await read()).toContainEqual(expect.objectContaining({ name, kubernetesVersion: '1.34.3' }));
   });
 
-  it('are encrypted again only after a change, so that snapshots share them', async () => {
-    await collector.collectToEncryptedFile();
-    const first = readFileSync(outputFile, 'utf8');
-    await collector.collectToEncryptedFile();
-    expect(readFileSync(outputFile, 'utf8')).toBe(first);
+  it('keep their fingerprint until they change, so that snapshots share them', async () => {
+    const { fingerprint } = await collect();
+    expect((await collect()).fingerprint).toBe(fingerprint);
     writeFileSync(path.join(root, CA_KEY), 'a new key');
-    await collector.collectToEncryptedFile();
+    expect((await collect()).fingerprint).not.toBe(fingerprint);
     expect(await Promise.all((await read()).map((file) => decrypt(file)))).toEqual(['a new key']);
   });
 
-  it('are replaced by a warning with the cause while they cannot be read', async () => {
-    await collector.collectToEncryptedFile();
+  it('are refused with the cause on a host without them', async () => {
     rmSync(path.join(root, CA_KEY));
-    await collector.collectToEncryptedFile();
-    expect(await read()).toEqual([]);
-    expect(warnings).toEqual([expect.stringMatching(/no host files: this is not a control-plane host/)]);
-    writeFileSync(path.join(root, CA_KEY), 'the private key', { mode: 0o600 });
-    await collector.collectToEncryptedFile();
-    expect(await read()).toHaveLength(1);
-  });
-
-  it('are left out with a warning if the file is missing, malformed or for another cluster', async () => {
-    expect(await read()).toEqual([]);
-    writeFileSync(outputFile, '{}');
-    expect(await read()).toEqual([]);
-    await collector.collectToEncryptedFile();
-    expect(await read('staging')).toEqual([]);
-    expect(warnings).toEqual([
-      expect.stringContaining('ENOENT'),
-      expect.stringContaining('another format'),
-      expect.stringContaining('another store or cluster'),
-    ]);
+    await expect(collect()).rejects.toThrow('this is not a control-plane host');
   });
 });

@@ -190,7 +190,6 @@ function toClusterDefinition(
     })),
     objectiveSeconds: mapIfDefined(readDurations('cluster', cluster).rpo, (ms) => Math.round(ms / 1000)),
     attach: cluster.attach?.map(resolvePath),
-    hostFiles: mapIfDefined(cluster.hostFiles, resolvePath),
     retention: mapIfDefined(cluster.retention, toRetentionRules),
     origin: 'configuration',
   };

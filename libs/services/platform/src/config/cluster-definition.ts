@@ -13,8 +13,6 @@ type DeepReadonly<Value> = { readonly [Key in keyof Value]: DeepReadonly<Value[K
  */
 export interface ClusterDefinition extends DeepReadonly<Omit<StoredDefinition, 'auth' | 'storedSecrets'>> {
   readonly auth?: ClusterAuth | undefined;
-  /** The output of a `HostFileCollector`, to attach to each snapshot. Only the configuration file can set it. */
-  readonly hostFiles?: string | undefined;
   /** Which credentials and attachments are stored, encrypted, beside the definition. */
   readonly storedSecrets?: StoredSecrets | undefined;
   /** Overrides the store's retention policy. Only the configuration file can set it. */
@@ -56,7 +54,6 @@ const CONNECTION_SETTINGS = [
   'fullEverySeconds',
   'attach',
   'attachments',
-  'hostFiles',
   'suspended',
 ];
 

@@ -75,10 +75,6 @@ const clusterFileSchema = z.strictObject({
   attach: z.array(filePathSchema()).max(50).optional().meta({
     description: 'Files and folders on the snapshot worker to attach, encrypted, to each snapshot.',
   }),
-  hostFiles: filePathSchema().optional().meta({
-    description:
-      'The file in which the Helm chart collects the files of a control-plane host for each snapshot. The chart sets it.',
-  }),
 });
 
 export const clustersSchema = z.record(nameSchema, clusterFileSchema).meta({
