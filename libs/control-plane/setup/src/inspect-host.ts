@@ -6,6 +6,7 @@ import { connectEtcd, type EtcdClient, type Member } from '@etcd-kloset/etcd';
 import {
   existsOnHost,
   findApiServer,
+  findCertificatesFolder,
   type HostMember,
   listHostFolder,
   listOtherEtcdMembers,
@@ -31,8 +32,6 @@ import { listUnitNames, UNIT_FOLDER } from './units.ts';
 
 /** The names of the files that the store's address refers to begin with this. */
 export const STORE_FILE_PREFIX = 'store-';
-
-const KUBEADM_CERTIFICATES = '/etc/kubernetes/pki';
 
 export interface Installation {
   readonly hostname: string;
@@ -233,10 +232,11 @@ async function inspectApiServer(
   configured: Variables,
 ): Promise<ClusterMember> {
   const { etcdServers, clientTls } = apiServer;
-  if (!(await existsOnHost(context.hostFileSystem, KUBEADM_CERTIFICATES)))
+  const certificatesFolder = await findCertificatesFolder(context.hostFileSystem);
+  if (!(await existsOnHost(context.hostFileSystem, certificatesFolder)))
     throw new SetupError(
       'setup.unsupported-host',
-      `this host has an API server, but neither etcd nor ${KUBEADM_CERTIFICATES}`,
+      `this host has an API server, but neither etcd nor ${certificatesFolder}`,
       {
         advice: "Leave it out, and keep your own copy of the API server's keys outside the cluster.",
       },
@@ -297,7 +297,7 @@ async function detectValuesForUnsetVariables(
   const [endpoint] = clientUrls;
   const hasKubeadmFiles =
     (kind === 'kubeadm' || apiServer !== undefined) &&
-    (await existsOnHost(hostFileSystem, KUBEADM_CERTIFICATES));
+    (await existsOnHost(hostFileSystem, await findCertificatesFolder(hostFileSystem)));
   const attachPreset =
     hasKubeadmFiles && DISTRIBUTIONS[kind].ownRestore === undefined
       ? 'kubeadm'

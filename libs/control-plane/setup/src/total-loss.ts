@@ -43,12 +43,10 @@ export async function checkTotalLoss(
       controlPlane === undefined
         ? 'Run this command again, and also name the hosts of the API servers in --ssh.'
         : 'Keep your own copy outside the cluster.';
-    for (const [subject, pattern] of Object.entries(
+    for (const [subject, isAmong] of Object.entries(
       DISTRIBUTIONS[hasOwnRestore ? kind : 'kubeadm'].preset.essentialFiles,
     ))
-      checks.push(
-        toCheck(subject, controlPlane?.attachments.some(({ name }) => pattern.test(name)) === true, remedy),
-      );
+      checks.push(toCheck(subject, isAmong(controlPlane?.attachments.map(({ name }) => name) ?? []), remedy));
     if (latest.kubernetes?.encrypted.length !== 0)
       checks.push(
         controlPlane === undefined

@@ -2,7 +2,8 @@ import path from 'node:path';
 import { listControlPlaneManifestPaths } from './etcd-pods.ts';
 import { type HostFiles } from './host-files.ts';
 import { type ApiServer, findApiServerPod } from './kube-apiserver-settings.ts';
-import { findStaticPodFolder, readManifestFolder } from './static-pods.ts';
+import { findStaticPodFolder } from './kubelet-settings.ts';
+import { readManifestFolder } from './static-pods.ts';
 
 /** The static pods of a host that use etcd. */
 export interface ControlPlanePods {

@@ -8,7 +8,8 @@ import { type EtcdStart } from './etcd-settings.ts';
 import { type HostFiles, existsOnHost } from './host-files.ts';
 import { type FoundHost, type HostMember } from './host-member.ts';
 import { DISTRIBUTIONS, type HostKind, UNSUPPORTED_DISTRIBUTIONS } from './distributions/table.ts';
-import { findStaticPodFolder, readManifest, readManifestFolder } from './static-pods.ts';
+import { DEFAULT_MANIFEST_FOLDER, findStaticPodFolder } from './kubelet-settings.ts';
+import { readManifest, readManifestFolder } from './static-pods.ts';
 import { UNIT_FOLDERS } from './systemd.ts';
 
 export interface GivenHost {
@@ -133,8 +134,7 @@ interface HostScan {
 async function scanHost(files: HostFiles): Promise<HostScan> {
   const hostErrors: HostError[] = [];
   const staticPodFolder =
-    (await runAndCollectHostError(hostErrors, () => findStaticPodFolder(files))) ??
-    '/etc/kubernetes/manifests';
+    (await runAndCollectHostError(hostErrors, () => findStaticPodFolder(files))) ?? DEFAULT_MANIFEST_FOLDER;
   const manifests = await readManifestFolder(files, staticPodFolder, hostErrors);
   const controlPlaneManifests = listControlPlaneManifestPaths(manifests);
   const usedLaunchConfigs = [

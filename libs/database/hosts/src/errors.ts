@@ -9,6 +9,8 @@ type HostErrorCode =
   | 'host.unreadable'
   /** A file that may configure etcd cannot be parsed. */
   | 'host.malformed'
+  /** A static pod needs a path that the join job's container does not have. */
+  | 'host.not-mounted'
   /** The host runs a distribution that `setup` and `recover` cannot operate. */
   | 'host.unsupported'
   /** Kubernetes runs on this host, but its datastore is not a local etcd. */

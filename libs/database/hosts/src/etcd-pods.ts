@@ -1,6 +1,12 @@
 import { stat } from 'node:fs/promises';
+import path from 'node:path';
 import { runAndCollectHostError } from './errors.ts';
-import { readEffectiveSettings, getTlsPathsFromEtcdctlEnv, type EtcdStart } from './etcd-settings.ts';
+import {
+  readEffectiveSettings,
+  getTlsPathsFromEtcdctlEnv,
+  type EtcdSettings,
+  type EtcdStart,
+} from './etcd-settings.ts';
 import { type HostFiles, resolveHostPath, listHostFolder } from './host-files.ts';
 import { DISTRIBUTIONS, HOST_KINDS, type HostKind } from './distributions/table.ts';
 import { type HostTls } from './host-member.ts';
@@ -11,13 +17,6 @@ import { type Container, type Manifest, type Pod, readManifest, resolveCommandLi
  * The names of the control-plane containers that cache or write etcd's data, in kubeadm, RKE2 and OpenShift.
  */
 const USES_ETCD = /^(kube-apiserver|kube-controller-manager|kube-scheduler)$/;
-
-/** The client certificate that kubeadm creates for etcd's health checks. */
-const KUBEADM_CLIENT: HostTls = {
-  caFile: '/etc/kubernetes/pki/etcd/ca.crt',
-  certFile: '/etc/kubernetes/pki/etcd/healthcheck-client.crt',
-  keyFile: '/etc/kubernetes/pki/etcd/healthcheck-client.key',
-};
 
 /** Finds the etcd members that these manifests start. */
 export async function findEtcdPods(
@@ -103,15 +102,28 @@ async function parseEtcdContainer(
 ): Promise<Omit<EtcdStart, 'kind' | 'configuredIn' | 'manifests'> | undefined> {
   const command = findEtcdCommand(resolveCommandLine(container, 'etcd'), container.variables);
   if (command === undefined) return undefined;
+  const settings = await readEffectiveSettings(files, command, container.toHostPath);
   return {
-    settings: await readEffectiveSettings(files, command, container.toHostPath),
+    settings,
     toHostPath: container.toHostPath,
     runAs: container.runAs,
     version: parseImageVersion(container.image),
     image: container.image,
     unit: undefined,
-    clientTls: [KUBEADM_CLIENT, ...getTlsPathsFromEtcdctlEnv(container.variables, container.toHostPath)],
+    clientTls: [
+      ...getHealthCheckTlsPaths(settings, container),
+      ...getTlsPathsFromEtcdctlEnv(container.variables, container.toHostPath),
+    ],
   };
+}
+
+/** kubeadm puts the client certificate for etcd's health checks beside etcd's certificate authority. */
+function getHealthCheckTlsPaths(settings: EtcdSettings, { toHostPath }: Container): HostTls[] {
+  const setting = settings.get('trusted-ca-file');
+  const caFile = setting === undefined ? undefined : toHostPath(setting);
+  if (caFile === undefined) return [];
+  const client = path.posix.join(caFile, '../healthcheck-client');
+  return [{ caFile, certFile: `${client}.crt`, keyFile: `${client}.key` }];
 }
 
 /** Folders to which operators, or OpenShift's scripts, commonly move manifests to stop their pods. */

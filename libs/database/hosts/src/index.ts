@@ -54,4 +54,5 @@ export { classifyMounts, HELD_MANIFESTS_FOLDER, isAtOrBelow, isLogOrSystemPath }
 export { parseYaml } from './yaml.ts';
 export { type ControlPlanePods, findControlPlanePods } from './control-plane-pods.ts';
 export { getCaKeyFile } from './distributions/etcd-unit.ts';
+export { findCertificatesFolder, requirePodPathsMounted } from './distributions/kubeadm.ts';
 export { findEtcdServices } from './etcd-services.ts';

@@ -13,6 +13,8 @@ export type ApiServer = NonNullable<HostMember['apiServer']> & {
   readonly advertiseAddress?: string | undefined;
   readonly etcdServers: readonly string[];
   readonly clientTls: readonly HostTls[];
+  /** The private key that signs service account tokens. */
+  readonly serviceAccountKeyFile?: string | undefined;
   /** The host files that its flags tell it to read. Files inside its image are not included. */
   readonly reads: readonly string[];
 };
@@ -75,6 +77,7 @@ export function parseApiServerSettings(options: Options, toHostPath: OnHost): Ap
       getOptionHostPath('etcd-certfile'),
       getOptionHostPath('etcd-keyfile'),
     ),
+    serviceAccountKeyFile: getOptionHostPath('service-account-signing-key-file'),
     reads: options.flatMap(([name, value]) =>
       FILE_FLAG.test(name) && value.startsWith('/') && !hasUnresolvedExpansion(value)
         ? (toHostPath(value) ?? [])

@@ -31,30 +31,6 @@ export interface Manifest {
   readonly pods: readonly Pod[];
 }
 
-/** The manifest folder that kubeadm configures. */
-const DEFAULT_MANIFEST_FOLDER = '/etc/kubernetes/manifests';
-
-const CONFIGURATION = '/var/lib/kubelet/config.yaml';
-
-/** The files in which kubeadm, Debian and Red Hat set the kubelet's flags. */
-const OPTIONS = ['/var/lib/kubelet/kubeadm-flags.env', '/etc/default/kubelet', '/etc/sysconfig/kubelet'];
-
-/** Returns the kubelet's manifest folder. `--pod-manifest-path` overrides `staticPodPath`. */
-export async function findStaticPodFolder(files: HostFiles): Promise<string> {
-  for (const kubeletFlagsFile of OPTIONS) {
-    const manifestPathFlagMatch = /--pod-manifest-path[= ]["']?([^\s"']+)/.exec(
-      (await readHostText(files, kubeletFlagsFile)) ?? '',
-    );
-    if (manifestPathFlagMatch !== null) return manifestPathFlagMatch[1]!;
-  }
-  const kubeletConfigText = await readHostText(files, CONFIGURATION);
-  if (kubeletConfigText === undefined) return DEFAULT_MANIFEST_FOLDER;
-  const [kubeletConfig] = parseYaml(kubeletConfigText, CONFIGURATION);
-  return (
-    asString(getField(kubeletConfig, 'staticPodPath'))?.replace(/(?<=.)\/+$/, '') || DEFAULT_MANIFEST_FOLDER
-  );
-}
-
 /**
  * Reads a folder of static pods. Like the kubelet, it reads every file whose name does not start with a dot,
  * including `etcd.yaml.bak`. Files that cannot be read or parsed are added to `problems`.

@@ -49,8 +49,8 @@ export interface Preset {
   listPaths(host: HostFiles, malformedFileErrors: HostError[]): Promise<PresetPaths>;
   /** The files and folders that a recovery may write. The attachment's name can reveal a custom data directory. */
   listLocations(attachmentName: string): readonly string[];
-  /** What a new Kubernetes control plane cannot do without, and a pattern for the attachment that has it. */
-  readonly essentialFiles: Readonly<Record<string, RegExp>>;
+  /** What a new Kubernetes control plane cannot do without, and whether a snapshot's attachments have it. */
+  readonly essentialFiles: Readonly<Record<string, (attachmentNames: readonly string[]) => boolean>>;
 }
 
 /** What identifies the distribution in a snapshot. */

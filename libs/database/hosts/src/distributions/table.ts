@@ -6,6 +6,10 @@ import type { Distribution, MemberDetection, Preset, UnsupportedDistribution } f
 import { listRancherLocations, RANCHER_TITLES, type RancherKind } from './k3s-and-rke2-layout.ts';
 import { KUBELET, KUBELET_UNIT_PATHS, KUBERNETES } from './preset-paths.ts';
 
+function includesMatch(pattern: RegExp): (names: readonly string[]) => boolean {
+  return (names) => names.some((name) => pattern.test(name));
+}
+
 const kubeadm: Distribution<MemberDetection, Preset> = {
   title: 'kubeadm',
   detection: { runsAs: 'static-pod', namespace: 'kube-system' },
@@ -13,9 +17,11 @@ const kubeadm: Distribution<MemberDetection, Preset> = {
     listPaths: async (...args) => (await import('./kubeadm.ts')).findKubeadmPaths(...args),
     listLocations: () => [KUBERNETES, KUBELET, ...KUBELET_UNIT_PATHS],
     essentialFiles: {
-      "the key of the cluster's certificate authority": /^etc\/kubernetes\/pki\/ca\.key$/,
-      'the key that signs service account tokens': /^etc\/kubernetes\/pki\/sa\.key$/,
-      "the control plane's manifests": /\/kube-apiserver[^/]*$/,
+      // Other authorities have a ca.key too, but only this one is in `certificatesDir`.
+      "the key of the cluster's certificate authority": (names) =>
+        names.some((name) => name.endsWith('/ca.key') && names.includes(name.replace(/ca\.key$/, 'sa.key'))),
+      'the key that signs service account tokens': includesMatch(/\/sa\.key$/),
+      "the control plane's manifests": includesMatch(/\/kube-apiserver[^/]*$/),
     },
   },
   snapshotSigns: { attachment: /^etc\/kubernetes\// },
@@ -61,7 +67,9 @@ function describeRancherDistribution(
     preset: {
       listPaths: async (...args) => (await import('./k3s-and-rke2.ts')).findRancherPaths(kind, ...args),
       listLocations: (attachmentName) => listRancherLocations(kind, attachmentName),
-      essentialFiles: { 'the server token, which decrypts the certificate authorities': /\/server\/token$/ },
+      essentialFiles: {
+        'the server token, which decrypts the certificate authorities': includesMatch(/\/server\/token$/),
+      },
     },
     snapshotSigns: { attachment: new RegExp(`^(var/lib|etc)/rancher/${kind}/`), memberName: /-[0-9a-f]{8}$/ },
     ownRestore: {
@@ -86,7 +94,7 @@ const openshift: Distribution<MemberDetection, Preset> = {
   preset: {
     listPaths: async (host) => (await import('./openshift.ts')).findOpenShiftPaths(host),
     listLocations: () => [`${KUBERNETES}/static-pod-resources`],
-    essentialFiles: { 'the static pod resources': /^etc\/kubernetes\/static-pod-resources\// },
+    essentialFiles: { 'the static pod resources': includesMatch(/^etc\/kubernetes\/static-pod-resources\//) },
   },
   snapshotSigns: {
     attachment: /^etc\/kubernetes\/static-pod-resources\//,

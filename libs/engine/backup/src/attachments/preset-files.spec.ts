@@ -186,6 +186,23 @@ describe('the kubeadm preset', () => {
     expect(warnings).toEqual([expect.stringContaining(`${file} is not valid YAML`)]);
   });
 
+  it('attaches all keys of another certificatesDir, which the API server mounts writable', async () => {
+    const keys = ['ca.key', 'etcd/ca.key', 'front-proxy-ca.key', 'sa.key'].map((name) => `srv/certs/${name}`);
+    putAll([
+      ...KUBEADM.filter((name) => !name.startsWith('etc/kubernetes/pki')),
+      ...keys,
+      'opt/enc/config.yaml',
+    ]);
+    const manifest = apiServer('/opt/enc').replace(
+      /client-ca-file=(.*)ca.crt/,
+      'service-account-signing-key-file=$1sa.key',
+    );
+    put(API_SERVER, manifest.replaceAll('/etc/kubernetes/pki', '/srv/certs'));
+    const { files, missing, warnings } = await readPresetFiles('kubeadm', root);
+    expect(files.map(({ name }) => name)).toEqual(expect.arrayContaining(keys));
+    expect([...missing, ...warnings]).toEqual([]);
+  });
+
   it('lists missing files, and rejects a host of another distribution', async () => {
     put('etc/kubernetes/pki/ca.crt');
     put('etc/kubernetes/admin.conf');
