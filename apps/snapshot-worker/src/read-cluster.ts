@@ -120,7 +120,7 @@ async function readClusterIntoDraft(
   const { limits, secrets: secretsConfig } = config;
   const { credentials, attachments, hostFiles: joinedHostFiles } = await registry.readSecrets(definition);
   const warn = (sentence: string): void => log.warn(sentence);
-  const hostFiles = joinedHostFiles === undefined ? [] : parseJoinedHostFiles(joinedHostFiles);
+  const hostFiles = joinedHostFiles === undefined ? [] : parseJoinedHostFiles(joinedHostFiles, warn);
   return await draftSnapshot({
     store,
     ring,

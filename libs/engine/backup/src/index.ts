@@ -5,13 +5,13 @@ export { type SnapshotDraft } from './4-store/snapshot-draft.ts';
 export { commitDraft } from './5-commit/commit-draft.ts';
 export { confirmExistingSnapshot, requireRecordAndObjectsStored } from './5-commit/commit.ts';
 export { decodeDraft, encodeDraft } from './5-commit/draft-codec.ts';
+export { collectHostFiles } from './attachments/collected-host-files.ts';
 export {
-  collectHostFiles,
   type EncryptedHostFiles,
   encryptedHostFilesSchema,
   MAX_JOINED_HOST_FILES_BYTES,
   parseJoinedHostFiles,
-} from './attachments/collected-host-files.ts';
+} from './attachments/encrypted-host-files.ts';
 export { backupCluster } from './backup.ts';
 export { type BackupOptions, createBackupThreads, draftSnapshot, type MakeSink } from './draft-snapshot.ts';
 export {

@@ -127,6 +127,7 @@ export {
   decryptEtcdCredentials,
   encryptOwnerOnlyAttachment,
   type OwnerPublicKey,
+  readOwnerOnlyAttachmentSize,
   encryptEtcdCredentials,
 } from './objects/encrypt-cluster-secrets.ts';
 export { type PlainRecord, parseSnapshotRecord, encryptRecord } from './objects/snapshot-record.ts';

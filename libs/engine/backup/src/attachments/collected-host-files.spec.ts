@@ -8,7 +8,8 @@ import {
   issueWriterCredential,
   createOwnerRing,
 } from '@etcd-kloset/kloset';
-import { collectHostFiles, parseJoinedHostFiles } from './collected-host-files.ts';
+import { collectHostFiles } from './collected-host-files.ts';
+import { parseJoinedHostFiles } from './encrypted-host-files.ts';
 import { type EncryptedAttachment } from './read-attachments.ts';
 
 const bundle = createMasterBundle();
@@ -26,7 +27,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 const collect = (): ReturnType<typeof collectHostFiles> =>
   collectHostFiles('kubeadm', root, writer, writer.getClusterId('prod'));
 const read = async (): Promise<EncryptedAttachment[]> =>
-  parseJoinedHostFiles(JSON.stringify((await collect()).encrypt()));
+  parseJoinedHostFiles(JSON.stringify((await collect()).encrypt()), () => undefined);
 const decrypt = async (
   { name, encrypted }: EncryptedAttachment,
   ring = createOwnerRing(bundle),
@@ -61,6 +62,19 @@ describe('collected host files', () => {
     writeFileSync(path.join(root, CA_KEY), 'a new key');
     expect((await collect()).fingerprint).not.toBe(fingerprint);
     expect(await Promise.all((await read()).map((file) => decrypt(file)))).toEqual(['a new key']);
+  });
+
+  it("are refused if the job's container lacks a folder of a static pod", async () => {
+    const spec = {
+      containers: [{ name: 'haproxy', volumeMounts: [{ name: 'rules', mountPath: '/rules' }] }],
+      volumes: [{ name: 'rules', hostPath: { path: '/etc/haproxy' } }],
+    };
+    mkdirSync(path.join(root, 'etc/kubernetes/manifests'));
+    writeFileSync(path.join(root, 'etc/kubernetes/manifests/haproxy.yaml'), JSON.stringify({ spec }));
+    await expect(collect()).rejects.toMatchObject({ code: 'host.not-mounted' });
+    mkdirSync(path.join(root, 'etc/haproxy'));
+    writeFileSync(path.join(root, 'etc/haproxy/haproxy.cfg'), 'the rules');
+    expect(await read()).toContainEqual(expect.objectContaining({ name: 'etc/haproxy/haproxy.cfg' }));
   });
 
   it('are refused with the cause on a host without them', async () => {

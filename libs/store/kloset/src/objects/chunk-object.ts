@@ -249,6 +249,31 @@ export function openChunk(
   };
 }
 
+/** Parses the bytes before the sections. It needs no key. */
+function parseChunkLayout(bytes: Uint8Array, name: string) {
+  const epoch = decodeHeader('KLC', bytes, name);
+  const reader = new ByteReader(bytes.subarray(HEADER_BYTES), name);
+  const kind = CHUNK_KINDS[reader.u8() - 1];
+  if (kind === undefined) throw reader.malformedError('its kind is unknown');
+  const sectionSizes = [0, 1].map(() => ({ plain: reader.u32(), sealed: reader.u32() }));
+  return { epoch, kind, sectionSizes, encapsulatedKey: reader.readBytes(ENC_BYTES), reader };
+}
+
+/**
+ * Checks without a key that a chunk is as long as its header says, and returns what the header declares.
+ *
+ * @throws `object.malformed`, `store.newer-format`
+ */
+export function readChunkHeader(bytes: Uint8Array, name: string): { kind: ChunkKind; plainBytes: number } {
+  const { kind, sectionSizes, reader } = parseChunkLayout(bytes, name);
+  for (const { sealed } of sectionSizes) {
+    if (sealed <= SECTION_OVERHEAD) throw reader.malformedError('a section is empty');
+    reader.readBytes(sealed);
+  }
+  reader.requireEnd();
+  return { kind, plainBytes: sectionSizes.reduce((sum, { plain }) => sum + plain, 0) };
+}
+
 /** Parses the bytes before the sections and prepares their decryption. */
 function parseChunkPrefix(
   bytes: Uint8Array,
@@ -256,12 +281,7 @@ function parseChunkPrefix(
   key: Omit<ChunkKey, 'epoch'>,
   name: string,
 ) {
-  const epoch = decodeHeader('KLC', bytes, name);
-  const reader = new ByteReader(bytes.subarray(HEADER_BYTES), name);
-  const kind = CHUNK_KINDS[reader.u8() - 1];
-  if (kind === undefined) throw reader.malformedError('its kind is unknown');
-  const sectionSizes = [0, 1].map(() => ({ plain: reader.u32(), sealed: reader.u32() }));
-  const encapsulatedKey = reader.readBytes(ENC_BYTES);
+  const { epoch, kind, sectionSizes, encapsulatedKey, reader } = parseChunkLayout(bytes, name);
   const decrypter = createSectionDecrypter(
     getKey(epoch),
     encapsulatedKey,

@@ -3,7 +3,13 @@ import { decryptMetadata, encryptMetadata, type MetadataKeyAndContext } from '..
 import { deriveKey } from '../crypto/object-context.ts';
 import { KlosetStoreError } from '../errors.ts';
 import { type KeyRing } from '../keys/key-ring.ts';
-import { fetchChunkKey, openChunk, encryptChunk, findChunkTooLargeError } from './chunk-object.ts';
+import {
+  fetchChunkKey,
+  openChunk,
+  encryptChunk,
+  findChunkTooLargeError,
+  readChunkHeader,
+} from './chunk-object.ts';
 import { FORMAT_VERSION } from './header.ts';
 
 /** What the encryption of a cluster's etcd credentials depends on. */
@@ -77,6 +83,22 @@ export function encryptOwnerOnlyAttachment(
     NOTICE,
     ...encryptChunk(ring.dataPublicKey(ring.epoch), chunkContext, 'blocks', payload),
   ]);
+}
+
+/**
+ * Returns the decrypted size that an attachment declares, which includes a few bytes of framing. It needs no key.
+ *
+ * @returns undefined unless the bytes have the form of a result of {@link encryptOwnerOnlyAttachment}
+ */
+export function readOwnerOnlyAttachmentSize(encrypted: Uint8Array): number | undefined {
+  if (!NOTICE.equals(encrypted.subarray(0, NOTICE.length))) return undefined;
+  try {
+    const { kind, plainBytes } = readChunkHeader(encrypted.subarray(NOTICE.length), 'an attachment');
+    return kind === 'blocks' ? plainBytes : undefined;
+  } catch (error) {
+    if (error instanceof KlosetStoreError) return undefined;
+    throw error;
+  }
 }
 
 /**
