@@ -32,9 +32,9 @@ const USE_TLS_CONTEXT =
 /** The files that open TLS connections. Each one gets its context from `buildTlsContext`. */
 const tlsClients = [
   'apps/installer/src/secrets-client.ts',
-  'libs/base/http/src/{http-client,outbound-fetch,proxy-tunnel,tls-context}.ts',
+  'libs/base/http/src/{http-client,outbound-fetch,proxy-tunnel,tls-context,web-socket}.ts',
   'libs/control-plane/recover/src/host/{host-probes,probe-peer-ports}.ts',
-  'libs/database/etcd/src/client/{dial,dial-failure}.ts',
+  'libs/database/etcd/src/client/{dial,dial-failure,tunnel/open-tunnel}.ts',
   'libs/protection/notify/src/send-email.ts',
   'libs/services/jobs/src/redis/master-connector.ts',
 ];

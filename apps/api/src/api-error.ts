@@ -77,8 +77,10 @@ export type ApiErrorCode =
   | 'webhook.unknown'
   /** The name belongs to a cluster other than the one that wants to join. */
   | 'join.name-taken'
-  /** A restored copy of a cluster wants to replace the original, which may still run. */
+  /** A clone or a restored copy of a cluster wants to replace the original, which may still run. */
   | 'join.other-etcd'
+  /** The job has no tunnel, or no worker waits for the connection that it offers. */
+  | 'join.not-connected'
   /** The Idempotency-Key was already used for a different request. */
   | 'idempotency.other-request'
   /** The first request with this Idempotency-Key is still being answered. */

@@ -32,6 +32,8 @@ import { createBullBoardRouter } from './pages/bull-board.ts';
 import { startRedisOutageMonitor } from './notifier/problem-monitor.ts';
 import { Queues } from './queues/queues.ts';
 import { RedisMonitor } from './redis/redis-monitor.ts';
+import { acceptUpgrades } from './relay/accept-upgrades.ts';
+import { RelayService } from './relay/relay.service.ts';
 
 export interface Api {
   /** Starts listening and starts the background tasks. @returns the URL */
@@ -119,6 +121,7 @@ async function createApplication(module: DynamicModule, boot: Boot): Promise<Nes
   expressApp.use(((error: unknown, request, response, _next) => {
     sendProblem(error, request, response, boot.log, secretPathRedactor);
   }) satisfies ErrorRequestHandler);
+  acceptUpgrades(app.getHttpServer(), app.get(RelayService));
   applyConnectionLimits(app.getHttpServer(), boot.shutdownController);
   if (certificate !== undefined) acceptTls(app.getHttpServer(), certificate, boot.shutdownController.asked);
   return app;

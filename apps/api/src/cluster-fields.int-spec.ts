@@ -43,14 +43,17 @@ const SAMPLES: ClusterRequest[] = [
     suspended: true,
   },
   {
-    name: 'forwarded',
+    name: 'joined',
     store: 'main',
     endpoints: ['https://127.0.0.1:1'],
-    portForward: {
-      server: 'https://127.0.0.1:2',
-      pods: [{ endpoint: 'https://127.0.0.1:1', namespace: 'kube-system', name: 'etcd-a' }],
+    join: {
+      id: '0123456789abcdef0123456789abcdef',
+      joinKey: 'fleet',
+      keyEpoch: 1,
+      servicesKey: 'A'.repeat(43),
+      hosts: [{ endpoint: 'https://127.0.0.1:1', key: 'B'.repeat(43) }],
     },
-    credentials: { apiServerToken: 'token' },
+    credentials: { tunnelKey: 'C'.repeat(43) },
     schedule: { cron: '0 0 1 1 *', paused: true },
   },
 ];
@@ -78,8 +81,8 @@ const consoleForm = (await import(
 };
 
 it('the samples set every field of a cluster', () => {
-  // The API never returns these two. The registry's tests show that a change keeps them.
-  const schema = clusterRequestSchema.omit({ credentials: true, attachments: true });
+  // The API never returns the first two, and the registry's tests show that a change keeps them. No request can add the third.
+  const schema = clusterRequestSchema.omit({ credentials: true, attachments: true, portForward: true });
   expect(listUnsampledFields(z.toJSONSchema(schema, { io: 'input' }) as JsonSchema, SAMPLES)).toEqual([]);
 });
 

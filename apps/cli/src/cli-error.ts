@@ -77,8 +77,6 @@ type CliErrorCode =
   | 'join.refused'
   /** Other hosts of the cluster kept making the same change at the same time. */
   | 'join.conflict'
-  /** `join` cannot maintain the service account for port-forwarding. */
-  | 'join.kubernetes'
   /** The cluster is registered, but the services cannot reach it, or its host files could not be sent. */
   | 'join.incomplete'
   /** Writing to standard output failed, for a reason other than a closed pipe. */

@@ -83,6 +83,7 @@ export function startContinuousBackup(
       throw new PlatformError('cluster.unknown', `There is no cluster ${JSON.stringify(name)} any more.`);
     return resolveConnection(definition, config.secrets.folder, {
       credentials: (await registry.readSecrets(definition)).credentials,
+      redis: failFastRedis,
       onWarning: (sentence) => log.warn(sentence, logFields),
     });
   };

@@ -51,10 +51,8 @@ const UNREACHABLE = new Set([
   'etcd.timeout',
   'etcd.no-leader',
   'etcd.stalled',
-  'etcd.api-server-unreachable',
-  'etcd.api-server-without-etcd',
-  'etcd.kubelet-unreachable',
-  'etcd.pod-missing',
+  'etcd.job-disconnected',
+  'etcd.relay-unreachable',
   'backup.no-member',
 ]);
 

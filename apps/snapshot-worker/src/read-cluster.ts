@@ -127,6 +127,7 @@ async function readClusterIntoDraft(
     cluster: definition.name,
     connection: await resolveConnection(definition, secretsConfig.folder, {
       credentials,
+      redis,
       onWarning: warn,
     }),
     proof: definition.proof,

@@ -1,12 +1,13 @@
 /* Runs `etcd-kloset join` on the hosts of real etcd clusters, against the real services. Each test continues the one before. */
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { bodyOf, type KlosetClient } from '@etcd-kloset/client';
-import { keys } from '@etcd-kloset/jobs/internal';
-import { newApiKey } from '@etcd-kloset/platform';
+import { claimTunnel, deriveTunnelId, keys } from '@etcd-kloset/jobs/internal';
+import { deriveJoinId, newApiKey } from '@etcd-kloset/platform';
 import {
   describeWith,
   EtcdCluster,
@@ -15,9 +16,10 @@ import {
   run,
   temporaryFolder,
 } from '@etcd-kloset/testing';
-import { HOUR_MS, MINUTE_MS, pollUntil } from '@etcd-kloset/timing';
+import { HOUR_MS, pollUntil } from '@etcd-kloset/timing';
 import { listShellBlocks, text } from '../../shipping/support/repository.ts';
-import { type CommandResult, runCommand, runJson } from '../support/command.ts';
+import { runCommand, runJson } from '../support/command.ts';
+import { JoinJob, readJoinVariables } from '../support/hosts/join-job.ts';
 import { CA_KEY_TEXT, generateServiceAccountKey, KubeadmHost } from '../support/hosts/kubeadm-host.ts';
 import { clientOf } from '../support/services/api-calls.ts';
 import { storeArguments } from '../support/services/test-store.ts';
@@ -42,21 +44,16 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
   /** A host of another cluster. */
   let stranger: KubeadmHost;
 
-  const join = (host: KubeadmHost, cluster?: string, key = fleetKey.token): Promise<CommandResult> =>
-    runCommand(['join', '--host-root', host.root, ...(cluster === undefined ? [] : ['--cluster', cluster])], {
-      ETCD_KLOSET_API: system.apiUrl,
-      ETCD_KLOSET_API_KEY: key,
-    });
-  const expectRound = async (host: KubeadmHost, sentence: string, cluster?: string): Promise<void> =>
-    expect(await join(host, cluster)).toMatchObject({
-      code: 0,
-      stdout: expect.stringContaining(sentence) as string,
-      stderr: '',
-    });
-  const expectRefusal = async (round: Promise<CommandResult>, reason: string): Promise<string> => {
-    const { code, stderr } = await round;
-    expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining(reason) as string });
-    return stderr;
+  let variables: NodeJS.ProcessEnv;
+  let jobs: JoinJob[];
+
+  const join = (host: KubeadmHost, cluster?: string, more: NodeJS.ProcessEnv = {}): JoinJob =>
+    new JoinJob(host, { ...variables, ...more }, cluster);
+  /** Waits for a line of a new job, and stops the job. @returns its log */
+  const expectLog = async (job: JoinJob, text: string): Promise<string> => {
+    await job.waitForLog(text);
+    expect(await job.stop()).toMatchObject({ code: 0, stdout: '' });
+    return job.log;
   };
   const readCluster = (cluster = 'prod') =>
     bodyOf(api.GET('/v1/clusters/{cluster}', { params: { path: { cluster } } }));
@@ -90,12 +87,11 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
         ...common,
         name: 'fleet',
         hash: fleetKey.hash,
-        allowedEndpoints: ['127.0.0.1'],
         schedule: { cron: '0 0 1 1 *' },
         rpo: '366d',
         labels: { team: 'shop' },
       },
-      { ...common, name: 'narrow', hash: narrowKey.hash, allowedEndpoints: ['127.0.0.1:1'] },
+      { ...common, name: 'narrow', hash: narrowKey.hash, maxClusters: 1, schedule: { cron: '0 0 1 1 *' } },
     ];
     const configuration = {
       api: { publicUrl: 'https://backups.example.net', joinKeys },
@@ -114,6 +110,7 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
     await etcd.etcdctl(['put', 'order', 'paid']);
     await system.runAll(['api', 'snapshot-worker', 'chunk-worker', 'storage-writer']);
     api = clientOf(system);
+    variables = await readJoinVariables(system.apiUrl, fleetKey.token);
     hosts = etcd.members.map(
       (member) =>
         new KubeadmHost(path.join(folder, member.name), {
@@ -130,15 +127,22 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
     });
   });
   afterAll(async () => {
+    await JoinJob.stopAll();
     await system.stop();
     await Promise.all([etcd.stop(), otherEtcd.stop()]);
   });
 
   it("joins under kubeadm's name with the key's settings, and is backed up with the files of the preset", async () => {
-    const restored = await restoreNextHostFiles(() => expectRound(hosts[0]!, 'The cluster prod has joined.'));
+    const restored = await restoreNextHostFiles(async () => {
+      jobs = [join(hosts[0]!)];
+      await jobs[0]!.waitForLog('The cluster prod has joined.');
+      await jobs[0]!.waitForLog(`waits for the join jobs of ${etcd.members[1]!.endpoint}`);
+      jobs.push(join(hosts[1]!));
+      for (const job of jobs) await job.completeRound();
+    });
     expect(await readCluster()).toMatchObject({
       endpoints: etcd.endpoints.toSorted(),
-      allowedEndpoints: ['127.0.0.1'],
+      storedCredentials: { fields: ['tunnelKey'] },
       schedule: { cron: '0 0 1 1 *' },
       objectiveSeconds: 366 * 86_400,
       fullEverySeconds: 86_400,
@@ -181,7 +185,9 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
         .sort();
     const { version } = await readCluster();
     const before = listDecisions();
-    for (const host of [...hosts, ...hosts]) await expectRound(host, 'is up to date');
+    await jobs[1]!.stop();
+    jobs[1] = join(hosts[1]!);
+    await Promise.all(jobs.map((job) => job.completeRound()));
     expect(listDecisions()).toEqual(before);
     expect(await readCluster()).toMatchObject({ version });
   });
@@ -189,36 +195,45 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
   it("sends a renewed certificate and an upgrade's manifests, and keeps the administrator's changes", async () => {
     const changes = { labels: { team: 'search' }, objectiveSeconds: 365 * 86_400 };
     await bodyOf(api.PATCH('/v1/clusters/{cluster}', { params, body: changes }));
-    await expectRound(hosts[0]!, 'is up to date');
     const renewed = await etcd.certificates!.client('renewed');
-    hosts[0]!.setClientCertificate(renewed);
-    hosts[0]!.setKubernetesVersion('v1.34.3');
-    const restored = await restoreNextHostFiles(() => expectRound(hosts[0]!, 'was updated'));
+    const restored = await restoreNextHostFiles(async () => {
+      hosts[0]!.setKubernetesVersion('v1.34.3');
+      hosts[0]!.setClientCertificate(renewed);
+      await jobs[0]!.waitForLog('was updated');
+    });
     expect(
       readFileSync(path.join(restored, 'etc/kubernetes/manifests/kube-apiserver.yaml'), 'utf8'),
     ).toContain('v1.34.3');
-    const { stdout } = await run('openssl', ['x509', '-in', renewed.cert, '-noout', '-enddate']);
-    const certificateExpiresAt = new Date(stdout.split('=')[1]!).toISOString();
-    expect(await readCluster()).toMatchObject({ ...changes, storedCredentials: { certificateExpiresAt } });
+    expect(await readCluster()).toMatchObject({ ...changes, status: { newest: { proof: 'proven' } } });
   });
 
-  it('keeps the stored host files, and fails, while a file of the API server is missing', async () => {
+  it('keeps the stored host files, and says so, while a file of the API server is missing', async () => {
+    await jobs[0]!.completeRound();
+    const { version } = await readCluster();
     hosts[0]!.setKubernetesVersion('v1.34.3', '--encryption-provider-config=/etc/kubernetes/pki/keys.yaml');
-    const kept = await restoreNextHostFiles(async () => {
-      await expectRefusal(join(hosts[0]!), 'was updated, except for its host files');
-    });
-    expect(existsSync(path.join(kept, 'etc/kubernetes/pki/ca.key'))).toBe(true);
+    await jobs[0]!.waitForLog('its host files cannot be sent');
+    await jobs[0]!.waitForLog('keys.yaml');
+    expect(await readCluster()).toMatchObject({ version });
     await pretendSilence(7 * HOUR_MS);
-    await expectRefusal(join(hosts[0]!), 'keys.yaml');
     expect(await listWarnings()).toContain('join.stopped');
   });
 
   it('lets another host take over from one that does not report, which ends the warning', async () => {
-    await restoreNextHostFiles(() => expectRound(hosts[1]!, 'was updated'));
+    const restored = await restoreNextHostFiles(() => jobs[1]!.completeRound());
+    expect(existsSync(path.join(restored, 'etc/kubernetes/pki/ca.key'))).toBe(true);
     expect(await readCluster()).toMatchObject({ join: { member: etcd.members[1]!.name } });
     expect(await listWarnings()).not.toContain('join.stopped');
     hosts[0]!.write('/etc/kubernetes/pki/keys.yaml', '{}');
-    await expectRound(hosts[0]!, 'is up to date');
+    await jobs[0]!.completeRound();
+  });
+
+  it('encrypts the host files for no other key than the pinned one', async () => {
+    await jobs[1]!.stop();
+    const { version } = await readCluster();
+    const otherKey = { ETCD_KLOSET_HOST_FILES_KEY: Buffer.alloc(32, 9).toString('base64') };
+    await expectLog(join(hosts[1]!, undefined, otherKey), "is not a key of the cluster's store");
+    expect(await readCluster()).toMatchObject({ version });
+    jobs[1] = join(hosts[1]!);
   });
 
   it('follows the members while a host is replaced, also when it is suspended', async () => {
@@ -231,7 +246,7 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
       serviceAccountKey,
       clusterName: 'prod',
     });
-    await expectRound(hosts[1]!, 'is up to date');
+    const newJob = join(newHost);
     const changeMember = async (change: string, name: string): Promise<void> => {
       const { stdout: list } = await etcd.etcdctl(['member', 'list'], { member: 1 });
       const id = new RegExp(`^(\\w+), started, ${name},`, 'm').exec(list)![1]!;
@@ -245,21 +260,19 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
       );
     };
     await changeMember('promote', member.name);
-    await expectRound(newHost, 'was updated');
+    await newJob.completeRound();
     await changeMember('remove', oldMember!.name);
-    // If that member was the leader, a round fails until the others have elected one.
-    await pollUntil(() => etcd.etcdctl(['get', 'order'], { member: 1 }).catch(() => undefined));
-    await expectRound(hosts[1]!, 'was updated');
-    await expectRound(newHost, 'is up to date');
+    await jobs[1]!.completeRound();
     expect(await readCluster()).toMatchObject({
       endpoints: [keptMember!.endpoint, member.endpoint].sort(),
+      join: { hosts: [keptMember!.endpoint, member.endpoint].sort().map((endpoint) => ({ endpoint })) },
       suspended: true,
     });
     await bodyOf(api.PATCH('/v1/clusters/{cluster}', { params, body: { suspended: null } }));
   });
 
   it("refuses kubeadm's default name, and says how to give one", async () => {
-    const { code, stderr } = await join(stranger);
+    const { code, stderr } = await runCommand(['join', '--host-root', stranger.root], variables);
     expect({ code, stderr }).toEqual({
       code: 2,
       stderr: expect.stringContaining('create configmap etcd-kloset-cluster') as string,
@@ -271,22 +284,21 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
     await bodyOf(api.DELETE('/v1/clusters/{cluster}', { params: { path: { cluster: 'retired' } } }));
     const before = await readCluster();
     for (const name of ['prod', 'configured', 'by-preset', 'retired']) {
-      await expectRefusal(join(stranger, name), 'belongs to another cluster');
+      await expectLog(join(stranger, name), 'belongs to another cluster');
       // The job of a compromised cluster need not ask first.
-      const credentials = { ca: 'PEM', cert: 'PEM', key: 'PEM' };
+      const job = {
+        secret: before.join!.id.repeat(2),
+        hostKey: randomUUID().padEnd(43, 'A'),
+        process: randomUUID(),
+      };
+      const tunnelId = deriveTunnelId(deriveJoinId(job.secret), job.hostKey);
+      await claimTunnel(system.redis, tunnelId, { process: job.process, url: system.apiUrl }, HOUR_MS);
       const members = [{ name: 'a', endpoint: otherEtcd.endpoints[0]! }];
       const { error } = await clientOf({ apiUrl: system.apiUrl, apiKey: fleetKey.token }).PUT(
         '/v1/join/clusters/{cluster}',
         {
           params: { path: { cluster: name } },
-          body: {
-            secret: before.join!.id.repeat(2),
-            etcdClusterId: '1',
-            members,
-            member: 'a',
-            digest: 'a',
-            credentials,
-          },
+          body: { ...job, hostFilesKey: '', etcd: { etcdClusterId: '1', members, member: 'a' } },
         },
       );
       expect(error).toMatchObject({ code: 'join.name-taken' });
@@ -294,43 +306,48 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
     expect(await readCluster()).toMatchObject({ version: before.version });
   });
 
-  it("refuses endpoints outside the key's networks, and an API key in place of a join key", async () => {
-    await expectRefusal(join(stranger, 'outside', narrowKey.token), 'matches no pattern of allowedEndpoints');
-    await expectRefusal(join(stranger, 'outside', system.apiKey), 'no known join key');
-    await expect(readCluster('outside')).rejects.toMatchObject({ code: 'cluster.unknown' });
+  it("refuses more clusters than the key's limit, and an API key in place of a join key", async () => {
+    const narrow = { ETCD_KLOSET_API_KEY: narrowKey.token };
+    await expectLog(join(stranger, 'first', narrow), 'has joined');
+    await expectLog(join(stranger, 'second', narrow), 'has its limit of 1 clusters');
+    await expectLog(join(stranger, 'second', { ETCD_KLOSET_API_KEY: system.apiKey }), 'no known join key');
+    await expect(readCluster('second')).rejects.toMatchObject({ code: 'cluster.unknown' });
+    await bodyOf(api.DELETE('/v1/clusters/{cluster}', { params: { path: { cluster: 'first' } } }));
+    await expectLog(join(stranger, 'second', narrow), 'has joined');
   });
 
   it('reaches the API through the proxy that the environment names, and without TLS only if the user allows it', async () => {
     const proxy = await ForwardProxy.start();
     const target = `api.example.test:${new URL(system.apiUrl).port}`;
-    const runRound = (allowedHosts: string) =>
-      runCommand(['join', '--host-root', stranger.root, '--cluster', 'proxied'], {
-        ETCD_KLOSET_API: `http://${target}`,
-        ETCD_KLOSET_API_KEY: system.apiKey,
-        ETCD_KLOSET_ALLOW_HTTP: allowedHosts,
-        HTTP_PROXY: proxy.host,
-      });
+    const proxied = { ...variables, ETCD_KLOSET_API: `http://${target}`, HTTP_PROXY: proxy.host };
     try {
-      await expectRefusal(runRound(''), 'ETCD_KLOSET_ALLOW_HTTP=api.example.test');
-      await expectRefusal(runRound('api.example.test'), 'no known join key');
+      expect(await runCommand(['join', '--host-root', stranger.root], proxied)).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining('ETCD_KLOSET_ALLOW_HTTP=api.example.test') as string,
+      });
+      const allowed = { ...proxied, ETCD_KLOSET_ALLOW_HTTP: 'api.example.test' };
+      await expectLog(join(stranger, 'proxied', allowed), 'is up to date');
     } finally {
       proxy.stop();
     }
-    expect(proxy.targets).toEqual([target]);
+    expect(new Set(proxy.targets)).toEqual(new Set([target]));
   });
 
-  it.each(['{}', 'null', '<html>Sign in</html>'])('fails if another server answers with %s', async (body) => {
-    const server = createServer((_, response) =>
-      response.writeHead(200, { 'content-type': 'application/json' }).end(body),
-    ).listen(0, '127.0.0.1');
+  it('says so if another server answers, and waits as long as a Retry-After says', async () => {
+    const requestTimes: number[] = [];
+    const server = createServer((_, response) => {
+      const isFirst = requestTimes.push(performance.now()) === 1;
+      response
+        .writeHead(isFirst ? 429 : 200, isFirst ? { 'retry-after': '3' } : {})
+        .end('<html>Sign in</html>');
+    }).listen(0, '127.0.0.1');
     await once(server, 'listening');
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    await expectRefusal(
-      runCommand(['join', '--api', url, '--host-root', stranger.root, '--cluster', 'lost'], {
-        ETCD_KLOSET_API_KEY: fleetKey.token,
-      }).finally(() => server.close()),
-      'is not from the API',
+    await expectLog(join(stranger, 'lost', { ETCD_KLOSET_API: url }), 'no sign-in page').finally(() =>
+      server.close(),
     );
+    // A slow machine can only lengthen the pause.
+    expect(requestTimes[1]! - requestTimes[0]!).toBeGreaterThan(2900);
   });
 
   it('opens no other route and no session to a join key', async () => {
@@ -351,13 +368,15 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
     expect(acceptedRoutes.sort()).toEqual([
       '/v1/join/clusters/{cluster}',
       '/v1/join/clusters/{cluster}/checks',
+      '/v1/join/clusters/{cluster}/connections/{ticket}',
+      '/v1/join/clusters/{cluster}/tunnel',
       '/v1/join/manifest',
     ]);
     const { response } = await api.POST('/v1/session', { body: { key: fleetKey.token } });
     expect(response.status).toBe(401);
   });
 
-  it('fails in every round while the services cannot back up a new cluster', async () => {
+  it('is not ready while the services cannot back up a new cluster', async () => {
     await otherEtcd.etcdctl(['user', 'add', 'root:secret']);
     await otherEtcd.etcdctl(['user', 'grant-role', 'root', 'root']);
     await otherEtcd.etcdctl(['user', 'add', 'reader:secret']);
@@ -366,10 +385,12 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
     await otherEtcd.etcdctl(['user', 'grant-role', 'reader', 'reader']);
     await otherEtcd.etcdctl(['auth', 'enable']);
     stranger.setClientCertificate(await otherEtcd.certificates!.client('reader'));
-    await expectRefusal(join(stranger, 'limited'), 'has joined, but the services cannot back it up');
-    await expectRefusal(join(stranger, 'limited'), 'is up to date, but the services cannot back it up');
+    await expectLog(join(stranger, 'limited'), 'has joined, but the services cannot back it up');
+    const restarted = join(stranger, 'limited');
+    await restarted.waitForLog('the services cannot back it up');
     await otherEtcd.etcdctl(['auth', 'disable']);
-    await expectRound(stranger, 'is up to date', 'limited');
+    await restarted.completeRound();
+    await restarted.stop();
   });
 
   it("adopts a cluster that was registered by hand with the manual's command, and does not revive it once it is retired", async () => {
@@ -381,7 +402,7 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
       tls: { serverName: 'old' },
     };
     await bodyOf(api.PUT('/v1/clusters/{cluster}', { params: manual, body }));
-    const refusal = await expectRefusal(join(stranger, 'manual'), 'belongs to another cluster');
+    const refusal = await expectLog(join(stranger, 'manual'), 'belongs to another cluster');
     const [defineFunction] = /^kloset\(\).*\n/m.exec(text('docs/services/watch.md'))!;
     const handOver = listShellBlocks('docs/services/add-clusters.md').at(-1)!.replace('/prod', '/manual');
     const JOIN_ID = /"id":"(\w+)"/.exec(refusal)![1]!;
@@ -392,38 +413,21 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
       JOIN_ID,
     };
     await run('bash', ['-eo', 'pipefail', '-c', defineFunction + handOver + handOver], { env });
-    await expectRound(stranger, 'was updated', 'manual');
+    await expectLog(join(stranger, 'manual'), 'was updated');
     expect(await readCluster('manual')).toMatchObject({
       endpoints: otherEtcd.endpoints,
       labels: { team: 'old' },
     });
 
     await bodyOf(api.DELETE('/v1/clusters/{cluster}', { params: manual }));
-    await expectRefusal(join(stranger, 'manual'), 'to a retired one');
+    await expectLog(join(stranger, 'manual'), 'to a retired one');
     await bodyOf(
       api.PUT('/v1/clusters/{cluster}', { params: manual, body: { store: 'main', join: { id: JOIN_ID } } }),
     );
-    await expectRound(stranger, 'was updated', 'manual');
+    await expectLog(join(stranger, 'manual'), 'was updated');
     expect(await readCluster('manual')).toMatchObject({
       schedule: { cron: '0 0 1 1 *' },
       labels: { team: 'shop' },
     });
-  });
-
-  it('lets a restored copy take the name only when the original has been gone for ten minutes', async () => {
-    const copy = new KubeadmHost(path.join(folder, 'copy'), {
-      etcd: otherEtcd,
-      member: otherEtcd.members[0]!,
-      serviceAccountKey,
-      clusterName: 'prod',
-    });
-    await pretendSilence(HOUR_MS);
-    await expectRefusal(join(copy), 'still answers');
-    await expectRound(hosts[1]!, 'is up to date');
-    await etcd.stop();
-    await expectRefusal(join(copy), 'has been silent for less than');
-    await pretendSilence(10 * MINUTE_MS);
-    await expectRound(copy, 'was updated');
-    expect(await readCluster()).toMatchObject({ endpoints: otherEtcd.endpoints, labels: { team: 'search' } });
   });
 });

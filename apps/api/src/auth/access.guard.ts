@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { authorize, type Principal, type Boot, type Role } from '@etcd-kloset/platform';
 import { type CanActivate, type ExecutionContext, Inject, Injectable } from '@nestjs/common';
 import { type NextFunction, type Request, type Response } from 'express';
@@ -25,11 +26,12 @@ export class AccessGuard implements CanActivate {
       requestContext.join = await this.auth.authenticateJoinKeyOrThrottle(request);
       const { name } = requestContext.join.joinKey;
       requestContext.principal = { name, role: [], clusters: undefined };
-      // A whole fleet shares the key, so one cluster must not use up the limit of the others.
-      await this.rateLimits.chargeCaller(
-        { name: `${name} ${request.ip ?? ''}` },
-        httpContext.getResponse<Response>(),
-      );
+      // A whole fleet shares the key, and may share an address, so one cluster must not use up the limit of the others.
+      if (route.uncounted !== true)
+        await this.rateLimits.chargeCaller(
+          { name: `${name} ${request.ip ?? ''} ${hash('sha256', String(request.params['cluster']))}` },
+          httpContext.getResponse<Response>(),
+        );
     } else {
       requestContext.principal = await this.auth.authenticateOrThrottle(request);
       if (route.uncounted !== true)

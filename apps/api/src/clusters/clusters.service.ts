@@ -178,8 +178,12 @@ export class ClustersService {
     const existingCluster = await this.clusterAccess.requireClusterFromStore(caller, name);
     // In `credentials`, null removes a stored value, so the registry must see it.
     const { credentials, ...patch } = body;
+    const patched = applyMergePatch(toEditableDefinition(existingCluster), patch) as ClusterRequest;
+    // The hosts of the cluster that had the name before must not outlast a handover.
+    const isHandedOver = existingCluster.join !== undefined && patched.join?.id !== existingCluster.join.id;
     const patchedDefinition = {
-      ...(applyMergePatch(toEditableDefinition(existingCluster), patch) as object),
+      ...patched,
+      ...(isHandedOver && { join: patched.join && { id: patched.join.id } }),
       credentials,
     };
     const definition = withNameFromPath(existingCluster.name, patchedDefinition as ClusterRequest);

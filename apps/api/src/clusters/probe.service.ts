@@ -58,16 +58,16 @@ export class ProbeService {
   }
 }
 
-type Dependencies = Pick<Boot, 'config' | 'registry'>;
+type Dependencies = Pick<Boot, 'config' | 'registry' | 'fastRedis'>;
 type Connection = ReturnType<typeof resolveConnection>;
 
 /** The connection settings that a backup of a registered cluster would use. */
 export async function loadRegisteredConnection(
-  { config, registry }: Dependencies,
+  { config, registry, fastRedis: redis }: Dependencies,
   cluster: RegisteredCluster,
 ): Connection {
   const { credentials } = await registry.readSecrets(cluster);
-  const connection = await resolveConnection(cluster, config.secrets.folder, { credentials });
+  const connection = await resolveConnection(cluster, config.secrets.folder, { credentials, redis });
   // Check the attachments too, because a backup does not start without them. Attachments that the configuration file
   // names exist only on the snapshot worker.
   await resolveAttachments(cluster, config.secrets.folder);
@@ -82,7 +82,7 @@ export async function loadRegisteredConnection(
  * @throws PlatformError `cluster.invalid`, `cluster.credentials-required`, `credentials.unreadable`
  */
 async function createUnsavedConnectionLoader(
-  { config, registry }: Dependencies,
+  { config, registry, fastRedis: redis }: Dependencies,
   { secretsFolder, clusters }: Principal,
   unsavedDefinition: Partial<ClusterRequest> & Pick<ClusterRequest, 'endpoints'>,
   savedCluster: RegisteredCluster | undefined,
@@ -98,5 +98,6 @@ async function createUnsavedConnectionLoader(
       decrypt: async () => (await registry.readSecrets(savedCluster)).credentials,
     },
   );
-  return () => resolveConnection({ ...definition, secretsFolder }, config.secrets.folder, { credentials });
+  return () =>
+    resolveConnection({ ...definition, secretsFolder }, config.secrets.folder, { credentials, redis });
 }

@@ -40,6 +40,7 @@ const API_STATUSES = {
   'openid.unreachable': 503,
   'join.name-taken': 409,
   'join.other-etcd': 409,
+  'join.not-connected': 409,
   'job.not-found': 404,
   'problem.not-found': 404,
   'job.lost': 503,

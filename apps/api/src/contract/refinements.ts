@@ -3,7 +3,6 @@
  * API rejects. This table states them in JSON Schema's terms.
  */
 import {
-  apiServerSchema,
   cronSchema,
   endpointPatternSchema,
   endpointSchema,
@@ -47,7 +46,6 @@ export const REFINEMENTS: ReadonlyMap<z.core.$ZodType, Keywords> = new Map<z.cor
   [timeZoneSchema, { format: 'time-zone' }],
   [endpointSchema, { format: 'etcd-endpoint' }],
   [endpointPatternSchema, { format: 'endpoint-pattern' }],
-  [apiServerSchema, { format: 'https-origin' }],
   [labelsSchema, { maxProperties: MAX_LABELS }],
   [
     nameSchema,

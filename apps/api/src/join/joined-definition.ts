@@ -1,68 +1,71 @@
 /* Decides which fields of a definition come from the join job, which from the join key, and which stay the administrator's. */
-import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import { TunnelKey } from '@etcd-kloset/etcd';
 import {
   backsItselfUp,
   type ClusterDefinition,
   type ClusterRequest,
+  deriveJoinId,
   getInitialFieldsOfJoinKey,
   type JoinKeyConfig,
   toEditableDefinition,
 } from '@etcd-kloset/platform';
-import { type InputOf } from '../contract/route.ts';
-import { type joinCluster, type JoinReport } from '../contract/routes/join.ts';
+import { type JoinCheck, type JoinUpdate } from '../contract/routes/join.ts';
 
-export type JoinUpdate = InputOf<typeof joinCluster>['body'];
+type Membership = JoinUpdate['etcd'];
+type Join = NonNullable<ClusterDefinition['join']>;
 
-/** The public id of the cluster that knows this secret. */
-export function deriveJoinId({ secret }: Pick<JoinReport, 'secret'>): string {
-  return hash('sha256', secret).slice(0, 32);
+export function isJoinedHost({ join }: ClusterDefinition, { secret, hostKey }: JoinCheck): boolean {
+  return join?.id === deriveJoinId(secret) && join.hosts?.some(({ key }) => key === hostKey) === true;
 }
 
-/** Whether the definition has the members that any host of the cluster reports, and the key's networks and route. */
-export function hasReportedConnection(
-  { endpoints, allowedEndpoints, portForward, join }: ClusterDefinition,
-  joinKey: JoinKeyConfig,
-  report: JoinReport,
-): boolean {
-  const pods = listPods(report);
-  return isDeepStrictEqual(
-    [endpoints, allowedEndpoints, portForward?.pods, join?.etcdClusterId],
-    [
-      pods.map(({ endpoint }) => endpoint),
-      joinKey.allowedEndpoints,
-      joinKey.portForward ? pods : undefined,
-      report.etcdClusterId,
-    ],
-  );
+export function findOwnEndpoint({ members, member }: Membership): string {
+  return members.find(({ name }) => name === member)!.endpoint;
 }
 
-/** The job replaces the whole connection. The key's other settings apply only to a cluster that the services did not back up yet. */
+/** Whether the definition has the members that a host reports. */
+export function hasReportedMembers({ endpoints, join }: ClusterDefinition, etcd: Membership): boolean {
+  return join?.etcdClusterId === etcd.etcdClusterId && isDeepStrictEqual(endpoints, listEndpoints(etcd));
+}
+
+interface JoinDecisions {
+  /** The hosts that belong to the same running etcd as the reporting one. */
+  readonly otherHosts: NonNullable<Join['hosts']>;
+  readonly tunnelKey: string;
+  /** The host that supplies the host files, and what it has sent. */
+  readonly supplier: Pick<Join, 'member' | 'digest' | 'keyEpoch' | 'joinKey'>;
+}
+
+/** The job replaces the whole connection. The key's settings apply only to a cluster that the services did not back up yet. */
 export function buildJoinedDefinition(
   name: string,
   existingCluster: ClusterDefinition | undefined,
   joinKey: JoinKeyConfig,
-  update: JoinUpdate,
+  { secret, hostKey, etcd }: JoinUpdate,
+  { otherHosts, tunnelKey, supplier: { member, digest, keyEpoch, joinKey: joinKeyName } }: JoinDecisions,
 ): ClusterRequest {
-  const { member, etcdClusterId, digest, credentials } = update;
-  const apiServer = joinKey.portForward ? update.apiServer : undefined;
-  const pods = listPods(update);
+  const endpoints = listEndpoints(etcd);
+  const ownHost = { endpoint: findOwnEndpoint(etcd), key: hostKey };
+  const knownHosts = [ownHost, ...otherHosts.filter(({ key }) => key !== hostKey)];
   return {
     ...chooseSettings(existingCluster, joinKey),
     name,
-    endpoints: pods.map(({ endpoint }) => endpoint),
-    allowedEndpoints: [...joinKey.allowedEndpoints],
-    portForward: apiServer && { server: apiServer.url, pods },
+    endpoints,
+    allowedEndpoints: undefined,
+    portForward: undefined,
     tls: undefined,
     auth: undefined,
-    credentials: { ...credentials, apiServerCa: apiServer?.ca, apiServerToken: apiServer?.token },
+    credentials: { ca: null, cert: null, key: null, tunnelKey },
     credentialsTag: undefined,
     join: {
-      id: deriveJoinId(update),
+      id: deriveJoinId(secret),
       member,
-      etcdClusterId,
+      etcdClusterId: etcd.etcdClusterId,
       digest,
-      renewAt: apiServer && new Date(apiServer.renewAt).toISOString(),
+      joinKey: joinKeyName,
+      keyEpoch,
+      servicesKey: new TunnelKey(tunnelKey).publicKey,
+      hosts: endpoints.flatMap((each) => knownHosts.find(({ endpoint }) => endpoint === each) ?? []),
     },
   };
 }
@@ -83,9 +86,6 @@ function chooseSettings(
   };
 }
 
-/** kubeadm names a member after its node, and the kubelet names a static pod after its manifest and its node. */
-function listPods({ members }: JoinReport): NonNullable<ClusterRequest['portForward']>['pods'] {
-  return members
-    .map(({ name, endpoint }) => ({ endpoint, namespace: 'kube-system', name: `etcd-${name.toLowerCase()}` }))
-    .sort((a, b) => (a.endpoint < b.endpoint ? -1 : 1));
+function listEndpoints({ members }: Membership): string[] {
+  return [...new Set(members.map(({ endpoint }) => endpoint))].sort();
 }

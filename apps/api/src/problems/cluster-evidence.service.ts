@@ -185,12 +185,8 @@ export class ClusterEvidenceService {
     const interruption = lastRuns?.followerErrors?.get(name);
     return {
       ...evidence,
-      // Behind different API servers or names, equal endpoints such as 127.0.0.1 lead to different clusters.
-      etcdAddress: [
-        cluster.portForward?.server,
-        cluster.tls?.serverName,
-        ...cluster.endpoints.toSorted(),
-      ].join(' '),
+      // Behind different tunnels or names, equal endpoints such as 127.0.0.1 lead to different clusters.
+      etcdAddress: [cluster.join?.id, cluster.tls?.serverName, ...cluster.endpoints.toSorted()].join(' '),
       policy: {
         ...evidence.policy,
         ...(this.#toRpoOverride(cluster) !== undefined && {

@@ -31,10 +31,6 @@ const CORRECTIONS: Readonly<Record<string, Pick<Diagnosis, 'field' | 'advice'>>>
   'etcd.unreachable': { field: 'endpoints' },
   'etcd.no-leader': { field: 'endpoints' },
   'etcd.timeout': { field: 'endpoints' },
-  'etcd.api-server-unreachable': { field: 'portForward.server' },
-  'etcd.api-server-untrusted': { field: 'credentials.apiServerCa' },
-  'etcd.api-server-denied': { field: 'credentials.apiServerToken' },
-  'etcd.pod-missing': { field: 'portForward.pods' },
   'etcd.different-clusters': { field: 'endpoints' },
   'etcd.endpoint-not-allowed': { field: 'endpoints' },
 };

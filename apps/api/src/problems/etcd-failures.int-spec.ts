@@ -97,31 +97,6 @@ await describeWith(
       }
     });
 
-    it('leads to `recover` if the API server of a cluster does not answer, and claims no lost quorum', async () => {
-      const [serverPort, etcdPort] = await reserveFreePorts(2);
-      const [server, endpoint] = [`https://127.0.0.1:${serverPort!}`, `https://127.0.0.1:${etcdPort!}`];
-      await addBackedUpCluster('forwarded', {
-        endpoints: [endpoint],
-        portForward: { server, pods: [{ endpoint, namespace: 'kube-system', name: 'etcd-cp1' }] },
-        credentials: { apiServerToken: 'token' },
-      });
-      mock.timers.enable({ apis: ['Date'], now: Date.now() });
-      const [problem] = await until(
-        async () => {
-          mock.timers.tick(2000);
-          const { items } = (await call(api, 'listOpenProblems', 200)).body;
-          return items.filter(
-            ({ code, clusters }) => code === 'etcd.unavailable' && clusters.includes('forwarded'),
-          );
-        },
-        ({ length }) => length > 0,
-      );
-      expect(problem!.title).toBe('etcd unavailable: the API server does not answer');
-      expect(problem!.cause).toContain(`The API server ${server} does not answer`);
-      expect(problem!.cause).toContain('cannot tell whether etcd has a quorum');
-      expect(problem!.remedy).toContain('`recover`');
-    });
-
     it('reports an etcd that it has never reached, and one that rejects the password', async () => {
       const [stopped, locked] = await Promise.all([EtcdCluster.start(), EtcdCluster.start({ auth: true })]);
       try {

@@ -133,14 +133,14 @@ export class EtcdProbesService {
   }
 
   async #probe(cached: RegisteredCluster, state: ProbeState, signal: AbortSignal): Promise<ProbeResult> {
-    const { registry, config } = this.boot;
+    const { registry, config, fastRedis: redis } = this.boot;
     const definition = JSON.stringify(cached);
     if (state.connection?.definition !== definition) {
       // The definition is read from the store instead of the Redis cache, because it decides where the password is sent.
       const cluster = await registry.getFromStore(cached.name);
       if (cluster === undefined) return NO_OBSTACLE;
       const { credentials } = await registry.readSecrets(cluster);
-      const load = () => resolveConnection(cluster, config.secrets.folder, { credentials });
+      const load = () => resolveConnection(cluster, config.secrets.folder, { credentials, redis });
       state.connection = { definition, load };
     }
     return probeForBackup(state.connection.load, signal);

@@ -49,7 +49,6 @@ function formatJoinKeyEntry(name: string, hash: string): string[] {
     `    - name: ${JSON.stringify(name)}`,
     `      hash: ${hash}`,
     '      store: main # replace: the store for their backups',
-    '      allowedEndpoints: [10.20.0.0/16] # replace: the networks of the clusters',
     '      image: registry.example.net/etcd-kloset # replace: your image. Remove this line from Helm values.',
   ];
 }

@@ -1,45 +1,43 @@
+import { writeFile } from 'node:fs/promises';
+import { requireTls } from '@etcd-kloset/errors';
+import { pollUntil } from '@etcd-kloset/timing';
 import { readApiKey } from '../api/read-api-key.ts';
-import { CliError } from '../cli-error.ts';
 import { type Action } from '../commands/command.ts';
 import { type joinOptions } from '../commands/join.ts';
-import { inspectKubeadmHost } from '../join/inspect-kubeadm-host.ts';
+import { inspectKubeadmHost, type KubeadmHost } from '../join/inspect-kubeadm-host.ts';
 import { connectJoinApi } from '../join/join-api.ts';
-import { runJoinRound } from '../join/join-round.ts';
+import { createStateLog, runJoinJob } from '../join/run-join-job.ts';
+import { UsageError } from '../usage-error.ts';
 
-const SENTENCE_BY_OUTCOME = {
-  registered: 'has joined',
-  updated: 'was updated',
-  unchanged: 'is up to date',
-} as const;
+const INSPECTION_RETRY_MS = 5000;
 
 export const join: Action<typeof joinOptions> = async ({ options, environment, report, signal }) => {
-  const joinKey = await readApiKey(options.apiKeyFile, environment, report.warn);
-  const host = await inspectKubeadmHost(options.hostRoot ?? '/', options.cluster, signal);
-  const { cluster } = host;
-  const api = connectJoinApi(options.api, joinKey, cluster, signal);
-  const { outcome, obstacle, hostFilesError } = await runJoinRound(api, host, {
-    report,
-    environment,
-    signal,
-  });
-  const sentence = `The cluster ${cluster} ${SENTENCE_BY_OUTCOME[outcome]}`;
-  if (obstacle !== undefined)
-    throw new CliError(
-      'join.incomplete',
-      `${sentence}, but the services cannot back it up: ${obstacle.message}`,
-      {
-        advice: obstacle.advice,
-      },
-    );
-  if (hostFilesError !== undefined)
-    throw new CliError(
-      'join.incomplete',
-      `${sentence}, except for its host files: ${hostFilesError.message}`,
-      {
-        advice: hostFilesError.advice,
-        cause: hostFilesError,
-      },
-    );
-  report.done({ cluster, outcome }, () => `${sentence}.`);
-  return 0;
+  const { api, apiKeyFile, hostRoot = '/', cluster, hostFilesKey, readyFile } = options;
+  requireTls(api);
+  const firstKey = await readApiKey(apiKeyFile, environment, report.warn);
+  // A pipe can be read only once.
+  const readKey = (): Promise<string> =>
+    readApiKey(apiKeyFile, environment, () => undefined).catch(() => firstKey);
+  const inspectHost = (): Promise<KubeadmHost> => inspectKubeadmHost(hostRoot, cluster);
+  const log = createStateLog(report);
+  // The manifests are missing for a while during an upgrade or a recovery.
+  const tryInspectHost = (): Promise<KubeadmHost | undefined> =>
+    inspectHost().catch((error: unknown) => {
+      if (error instanceof UsageError) throw error;
+      return void log.fail(error, signal);
+    });
+  try {
+    for (;;)
+      await runJoinJob(await pollUntil(tryInspectHost, { intervalMs: INSPECTION_RETRY_MS, signal }), {
+        inspectHost,
+        connectApi: (host, jobSignal) => connectJoinApi(api, readKey, host, jobSignal),
+        hostFilesKey,
+        onJoined: async () => (readyFile === undefined ? undefined : writeFile(readyFile, '')),
+        report,
+        signal,
+      });
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    return 0;
+  }
 };

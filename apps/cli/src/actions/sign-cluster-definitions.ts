@@ -81,13 +81,12 @@ function toDefinitionDocument({ name, number, created, reach: connectionSettings
 }
 
 function formatDefinition({ name, created, reach: connectionSettings }: UnsignedDefinition): string {
-  const { endpoints, portForward, tls, auth, storedSecrets } = connectionSettings;
+  const { endpoints, tls, auth, storedSecrets } = connectionSettings;
   const tlsFiles = [tls?.caFile, tls?.certFile, tls?.keyFile].filter((file) => file !== undefined);
   return [
     `${name}, as of ${formatTime(created)}`,
     formatFields([
       ['endpoints', endpoints.join(', ')],
-      ['API server', portForward?.server],
       [
         'password',
         auth === undefined ? undefined : `${auth.passwordFile ?? 'stored'}, for the user ${auth.user}`,

@@ -3,6 +3,7 @@ import { type IncomingMessage } from 'node:http';
 import { ApiProblem } from '@etcd-kloset/client';
 import { isKlosetError, KlosetError, requireTls } from '@etcd-kloset/errors';
 import { type CaFile, HttpClient, HttpError, readBody } from '@etcd-kloset/http';
+import type { WebSocket } from '@etcd-kloset/http/web-socket';
 import { classifyConnectionError, StorageError, type StorageErrorCode } from '@etcd-kloset/storage';
 import { CliError } from '../cli-error.ts';
 
@@ -41,6 +42,12 @@ interface ApiClient {
     request: ApiRequest,
     read: (response: IncomingMessage) => T | Promise<T>,
   ): Promise<T>;
+  /** Like `send`, for a WebSocket. The request's signal aborts only the handshake. */
+  openWebSocket(
+    path: string,
+    request: ApiRequest & { signal: AbortSignal },
+    onOpen: (socket: WebSocket) => void,
+  ): Promise<void>;
   close(): void;
 }
 
@@ -48,28 +55,47 @@ interface ApiClient {
 export function createApiClient({ url, key, caFile, idleMs = IDLE_MS, advice }: ApiClientOptions): ApiClient {
   requireTls(url);
   const client = new HttpClient({ keepAlive: true, idleMs, caFile });
+  const toUrl = (path: string): URL => new URL(url.replace(/\/$/, '') + path);
+  const commonHeaders = {
+    'user-agent': 'etcd-kloset',
+    ...(key !== undefined && { authorization: `Bearer ${key}` }),
+  };
+  const readRefusal = async (response: IncomingMessage): Promise<KlosetError> => {
+    const problem = await readDocument(response).catch(() => undefined);
+    return toProblemError(
+      url,
+      new ApiProblem({ status: response.statusCode!, headers: new Headers() }, problem),
+      1000 * Number(response.headers['retry-after']) || undefined,
+    );
+  };
   return {
     async send(method, path, { body, headers, signal }, read) {
       try {
-        const response = await client.send(new URL(url.replace(/\/$/, '') + path), {
+        const response = await client.send(toUrl(path), {
           method,
           headers: {
             ...headers,
-            'user-agent': 'etcd-kloset',
-            ...(key !== undefined && { authorization: `Bearer ${key}` }),
+            ...commonHeaders,
             ...(body !== undefined && { 'content-type': 'application/json' }),
           },
           body: body === undefined ? undefined : JSON.stringify(body),
           signal,
         });
         if (response.statusCode === 200) return await read(response);
-        const problem = await readDocument(response).catch(() => undefined);
-        throw toProblemError(
-          url,
-          new ApiProblem({ status: response.statusCode!, headers: new Headers() }, problem),
-        );
+        throw await readRefusal(response);
       } catch (error) {
         signal?.throwIfAborted();
+        throw toConnectionError(url, error, advice);
+      }
+    },
+    async openWebSocket(path, { headers, signal }, onOpen) {
+      const { openWebSocket } = await import('@etcd-kloset/http/web-socket');
+      try {
+        const request = { headers: { ...headers, ...commonHeaders }, caFile, signal, onOpen };
+        const refusal = await openWebSocket(toUrl(path), request);
+        if (refusal !== undefined) throw await readRefusal(refusal).finally(() => refusal.socket.destroy());
+      } catch (error) {
+        signal.throwIfAborted();
         throw toConnectionError(url, error, advice);
       }
     },
@@ -100,9 +126,17 @@ const ADVICE_BY_CODE: Readonly<Record<string, string>> = {
   'http.no-such-route': 'Check the address of the API. If it is right, the services must be upgraded.',
 };
 
-function toProblemError(url: string, { status, code, message, advice }: ApiProblem): KlosetError {
+function toProblemError(
+  url: string,
+  { status, code, message, advice }: ApiProblem,
+  retryAfterMs: number | undefined,
+): KlosetError {
   const text = `The API at ${url} answered: ${message}`;
-  const context = { status, ...(code !== undefined && { apiCode: code }) };
+  const context = {
+    status,
+    ...(code !== undefined && { apiCode: code }),
+    ...(retryAfterMs !== undefined && { retryAfterMs }),
+  };
   if (code?.startsWith('storage.') === true)
     return new StorageError(code as StorageErrorCode, text, {
       advice,

@@ -1,6 +1,7 @@
 import { asRequired, valueOption } from '../options/option.ts';
 import { apiOptions, outputOptions } from '../options/shared-options.ts';
 import { parseClusterName } from '../options/value-parsers.ts';
+import { UsageError } from '../usage-error.ts';
 import { defineCommand } from './command.ts';
 import { hostOptions } from './recover.ts';
 
@@ -12,24 +13,37 @@ export const joinOptions = {
     ...apiOptions.apiKeyFile,
     about: 'a file that contains the join key (default: the key in $ETCD_KLOSET_API_KEY)',
   },
-  ...outputOptions,
+  hostFilesKey: asRequired(
+    valueOption('KEY', "the store's public key for the host files, from the manifest", parseHostFilesKey),
+  ),
+  readyFile: valueOption('FILE', 'a file to create once the host has joined'),
+  quiet: outputOptions.quiet,
 } as const;
 
 export const join = defineCommand({
   name: 'join',
-  about: 'register this kubeadm cluster with the services, or update it',
-  details: `Runs one round on a control-plane host, as root. It sends etcd's endpoints, a client certificate and the host files,
-which it encrypts for the store's owner. If the join key has portForward, it also sends a token that allows only
-port-forwarding to the etcd pods. A round that finds nothing new changes nothing.
+  about: 'connect this kubeadm host to the services, until it is stopped',
+  details: `Runs on a control-plane host, as root. It keeps an outbound connection to the API, and offers this host's etcd member
+through it. It forwards only calls that read, and no etcd key leaves the host. It also reports the members, and sends the
+host files, which it encrypts for the store's owner.
 
-The manifest from the API runs this command on every control-plane node. Without it, run the command from cron.`,
+It repeats whatever fails. The manifest from the API runs this command on every control-plane node. Without the manifest,
+run it as a systemd unit on each of those hosts.`,
   arguments: [],
   options: joinOptions,
   examples: [
     {
-      what: 'from cron on a control-plane host',
-      line: 'join --api https://backups.example.net --api-key-file /root/join.key --cluster prod --quiet',
+      what: 'as a unit on a control-plane host',
+      line: 'join --api https://backups.example.net --api-key-file /root/join.key --host-files-key 3p7bfXt9wbTTW2HC7OQ1Nz+DQ8hbeGdNrfx+FG+IK08=',
     },
   ],
   load: async () => (await import('../actions/join.ts')).join,
 });
+
+function parseHostFilesKey(text: string): string {
+  if (/^[A-Za-z0-9+/]{43}=$/.test(text)) return text;
+  throw new UsageError(
+    'This is not a public key of a store.',
+    'Copy ETCD_KLOSET_HOST_FILES_KEY from the manifest of the join job.',
+  );
+}

@@ -1,11 +1,11 @@
 import { createHmac, createPrivateKey } from 'node:crypto';
-import { isIPv6 } from 'node:net';
-import { connectEtcd } from '@etcd-kloset/etcd';
+import path from 'node:path';
+import { type components } from '@etcd-kloset/client';
+import { connectEtcd, type EtcdTls, TunnelKey } from '@etcd-kloset/etcd';
 import {
   detectEtcdMember,
   findApiServer,
   type HostFiles,
-  type KubeCredentials,
   readHostText,
   readKubeconfig,
 } from '@etcd-kloset/hosts';
@@ -15,91 +15,103 @@ import { UsageError } from '../usage-error.ts';
 export interface KubeadmHost {
   readonly root: string;
   readonly cluster: string;
-  /** The part of each request that says which cluster and which host send it. */
-  readonly identity: {
-    readonly secret: string;
-    readonly etcdClusterId: string;
-    readonly members: { readonly name: string; readonly endpoint: string }[];
-    readonly member: string;
-  };
-  readonly credentials: Readonly<Record<'ca' | 'cert' | 'key', string>>;
-  readonly admin: KubeCredentials;
-  /** The address at which other machines reach the API server. */
-  readonly apiServerUrl: string;
+  /** Proves which cluster this host belongs to. */
+  readonly secret: string;
+  /** Proves which machine this is. */
+  readonly hostKey: TunnelKey;
+  readonly member: { readonly url: string; readonly tls: EtcdTls };
+  /** The folders in which an upgrade or a renewal of the certificates shows. */
+  readonly watchedFolders: readonly string[];
 }
 
 const ADMIN_KUBECONFIG = '/etc/kubernetes/admin.conf';
-const SERVICE_ACCOUNT_KEY = '/etc/kubernetes/pki/sa.key';
 /** The names that kubeadm and kubespray give every cluster by default. */
 const DEFAULT_NAMES = ['kubernetes', 'cluster.local'];
 
 export const HOW_TO_NAME =
   'Name the cluster with `kubectl -n kube-system create configmap etcd-kloset-cluster --from-literal=name=NAME`, which the join job reads, or with --cluster.';
 
-/** Reads what a round needs from the files of a control-plane host and from its etcd member. It changes nothing. */
-export async function inspectKubeadmHost(
-  root: string,
-  givenName: string | undefined,
-  signal: AbortSignal,
-): Promise<KubeadmHost> {
+/** Reads what the job needs from the files of a control-plane host. It needs neither etcd nor the API server to run. */
+export async function inspectKubeadmHost(root: string, givenName: string | undefined): Promise<KubeadmHost> {
   const files: HostFiles = { root };
   const { member } = await detectEtcdMember(files, { kind: 'kubeadm' });
-  const [endpoint] = member?.clientUrls ?? [];
-  if (member?.tls === undefined || endpoint === undefined)
+  const [url] = member?.clientUrls ?? [];
+  if (member?.tls === undefined || url === undefined)
     throw unsupportedHostError(
       `has no etcd that kubeadm runs as a static pod, according to the files below ${root}`,
     );
-  const admin = await readKubeconfig(files, ADMIN_KUBECONFIG);
-  if (admin === undefined) throw unsupportedHostError(`has no client certificate in ${ADMIN_KUBECONFIG}`);
-  const cluster = givenName ?? admin.clusterName;
-  if (givenName === undefined && DEFAULT_NAMES.includes(cluster))
-    throw new UsageError(`This cluster has the default name "${cluster}", like many others.`, HOW_TO_NAME);
+  const cluster = givenName ?? (await readClusterName(files));
   const readFile = async (file: string): Promise<string> => {
     const text = await readHostText(files, file);
     if (text === undefined) throw unsupportedHostError(`has no ${file}`);
     return text;
   };
-  const { caFile, certFile, keyFile } = member.tls;
-  const credentials = {
+  const keyFile = (await findApiServer(files))?.serviceAccountKeyFile;
+  if (keyFile === undefined)
+    throw unsupportedHostError('has no API server that signs service account tokens');
+  const derive = createDeriver(await readFile(keyFile), keyFile);
+  const machine = [member.name, ...(await readMachineIds(files))];
+  const { caFile, certFile, keyFile: clientKeyFile } = member.tls;
+  const tls = {
     ca: await readFile(caFile),
     cert: await readFile(certFile),
-    key: await readFile(keyFile),
+    key: await readFile(clientKeyFile),
   };
-  const secret = deriveSecret(await readFile(SERVICE_ACCOUNT_KEY), cluster);
   return {
     root,
     cluster,
-    identity: { secret, ...(await readMembership(endpoint, credentials, signal)) },
-    credentials,
-    admin,
-    apiServerUrl: toExternalUrl(admin.server, (await findApiServer(files))?.advertiseAddress),
+    secret: derive(`etcd-kloset join v1 ${cluster}`).toString('hex'),
+    hostKey: new TunnelKey(
+      derive(JSON.stringify(['etcd-kloset host v1', cluster, machine])).toString('base64url'),
+    ),
+    member: { url, tls },
+    watchedFolders: [member.configuredIn, keyFile, certFile].map((file) =>
+      path.join(root, path.dirname(file)),
+    ),
   };
+}
+
+async function readClusterName(files: HostFiles): Promise<string> {
+  const admin = await readKubeconfig(files, ADMIN_KUBECONFIG);
+  if (admin === undefined) throw unsupportedHostError(`has no client certificate in ${ADMIN_KUBECONFIG}`);
+  if (!DEFAULT_NAMES.includes(admin.clusterName)) return admin.clusterName;
+  throw new UsageError(
+    `This cluster has the default name "${admin.clusterName}", like many others.`,
+    HOW_TO_NAME,
+  );
 }
 
 /**
  * Every control-plane host of a cluster has the key that signs its service account tokens, even with an external CA. No
  * renewal or upgrade replaces that key, and `recover` restores it.
  */
-function deriveSecret(serviceAccountKey: string, cluster: string): string {
-  let keyBytes: Buffer;
+function createDeriver(serviceAccountKey: string, file: string): (purpose: string) => Buffer {
   try {
-    keyBytes = createPrivateKey(serviceAccountKey).export({ type: 'pkcs8', format: 'der' });
+    const keyBytes = createPrivateKey(serviceAccountKey).export({ type: 'pkcs8', format: 'der' });
+    return (purpose) => createHmac('sha256', keyBytes).update(purpose).digest();
   } catch {
-    throw unsupportedHostError(`has no private key in ${SERVICE_ACCOUNT_KEY}`);
+    throw unsupportedHostError(`has no private key in ${file}`);
   }
-  return createHmac('sha256', keyBytes).update(`etcd-kloset join v1 ${cluster}`).digest('hex');
 }
 
-async function readMembership(
-  endpoint: string,
-  tls: KubeadmHost['credentials'],
+/** A copy of a disk keeps the machine id, but its virtual machine has another UUID. A container sees the host's in `/sys`. */
+function readMachineIds(files: HostFiles): Promise<(string | undefined)[]> {
+  return Promise.all([
+    readHostText(files, '/etc/machine-id'),
+    readHostText({ root: '/' }, '/sys/class/dmi/id/product_uuid').catch(() => undefined),
+  ]);
+}
+
+/** @throws EtcdError if the member is down, or has no quorum */
+export async function readMembership(
+  { member: { url, tls } }: KubeadmHost,
   signal: AbortSignal,
-): Promise<Omit<KubeadmHost['identity'], 'secret'>> {
-  const client = await connectEtcd({ endpoints: [endpoint], tls, onlyEndpoints: true, signal });
+): Promise<components['schemas']['JoinMembership']> {
+  const client = await connectEtcd({ endpoints: [url], tls, onlyEndpoints: true, signal });
   try {
     // A member without a quorum may list members that have long been replaced.
     await client.linearizableRevision();
-    const { memberId } = await client.status(endpoint);
+    const { memberId } = await client.status(url);
     const voters = (await client.members()).filter(
       ({ isLearner, clientUrls }) => !isLearner && clientUrls.length > 0,
     );
@@ -107,7 +119,7 @@ async function readMembership(
     if (ownMember === undefined) throw unsupportedHostError('has an etcd member that does not vote yet');
     return {
       etcdClusterId: client.clusterId,
-      members: voters.map(({ name, clientUrls }) => ({ name, endpoint: clientUrls[0]! })),
+      members: voters.map(({ name, clientUrls }) => ({ name, endpoint: chooseEndpoint(clientUrls) })),
       member: ownMember.name,
     };
   } finally {
@@ -115,12 +127,9 @@ async function readMembership(
   }
 }
 
-/** kubespray's kubeconfig names the loopback address. */
-function toExternalUrl(server: string, advertiseAddress: string | undefined): string {
-  const url = new URL(server);
-  if (advertiseAddress !== undefined && /^(127\.|localhost$|\[::1\])/.test(url.hostname))
-    url.hostname = isIPv6(advertiseAddress) ? `[${advertiseAddress}]` : advertiseAddress;
-  return url.origin;
+/** Several members may also advertise the same loopback address. */
+function chooseEndpoint(clientUrls: readonly string[]): string {
+  return clientUrls.find((url) => !/\/\/(127\.|localhost\b|\[::1\])/.test(url)) ?? clientUrls[0]!;
 }
 
 function unsupportedHostError(reason: string): CliError {

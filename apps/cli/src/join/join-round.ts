@@ -4,110 +4,112 @@ import { type components } from '@etcd-kloset/client';
 import { formatBytes, isKlosetError, type KlosetError } from '@etcd-kloset/errors';
 import { badAttachmentError } from '@etcd-kloset/snapshot-io';
 import { CliError } from '../cli-error.ts';
-import { type Environment } from '../options/resolve-options.ts';
-import { type Report } from '../output/report.ts';
-import { type KubeadmHost } from './inspect-kubeadm-host.ts';
+import { type KubeadmHost, readMembership } from './inspect-kubeadm-host.ts';
 import { type JoinApi } from './join-api.ts';
-import { PortForwardAccess } from './port-forward-access.ts';
 
-type CheckResult = components['schemas']['JoinCheckResult'];
+type EncryptionKey = components['schemas']['JoinCheckResult']['encryptionKey'];
 
-interface RoundContext {
-  readonly report: Pick<Report, 'warn'>;
-  readonly environment: Environment;
+export interface RoundContext {
+  readonly api: JoinApi;
+  /** The only key for which host files are encrypted. The API cannot change it. */
+  readonly hostFilesKey: string;
+  /** The public key of the services. Each answer of the API updates it. */
+  readonly trust: { servicesKey?: string | undefined };
+  readonly note: (sentence: string) => void;
+  readonly warn: (sentence: string) => void;
   readonly signal: AbortSignal;
 }
 
-interface RoundResult extends Pick<CheckResult, 'obstacle'> {
-  readonly outcome: 'registered' | 'updated' | 'unchanged';
-  /** The connection is sent even without the host files, because a snapshot without them is better than none. */
-  readonly hostFilesError?: KlosetError | undefined;
-}
+/** The hosts of a cluster start at the same time, and each change of one makes the others try again. */
+const MAX_CHECKS = 8;
 
-type HostFilesResult =
-  | {
-      readonly fingerprint: string;
-      readonly warnings: readonly string[];
-      readonly encrypted: EncryptedHostFiles;
-      readonly error?: undefined;
+/** Reports the members and the host files, until the API needs nothing more. A round that finds nothing new is one request. */
+export async function runJoinRound(host: KubeadmHost, context: RoundContext): Promise<void> {
+  const { api, hostFilesKey, trust, note, signal } = context;
+  // Without a quorum, the job must still learn the services' key, so that they can store this member's data.
+  const etcd = await settle(readMembership(host, signal));
+  const digest = await settle(computeDigest(host, hostFilesKey));
+  const report = { hostFilesKey, digest: digest.value };
+  for (let count = 1; count <= MAX_CHECKS; count++) {
+    const { servicesKey } = trust;
+    const answer = await api.check({ ...report, servicesKey, etcd: etcd.value });
+    trust.servicesKey = answer.servicesKey;
+    if (etcd.error !== undefined) throw etcd.error;
+    if (!answer.needsUpdate) {
+      // The API tests the tunnel only once the job knows the key.
+      if (answer.servicesKey !== servicesKey) continue;
+      const filesError = digest.error ?? (answer.encryptionKey ? undefined : unknownKeyError());
+      if (answer.obstacle) throw incompleteError('the services cannot back it up', answer.obstacle);
+      if (filesError) throw incompleteError('its host files cannot be sent', filesError);
+      return;
     }
-  | {
-      readonly fingerprint?: undefined;
-      readonly warnings?: undefined;
-      readonly encrypted?: undefined;
-      readonly error: KlosetError;
-    };
-
-const MAX_ATTEMPTS = 3;
-
-/** The hosts of a cluster start at the same time, so a round is repeated if another host's change comes first. */
-export async function runJoinRound(
-  api: JoinApi,
-  host: KubeadmHost,
-  context: RoundContext,
-): Promise<RoundResult> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await updateIfNeeded(api, host, context);
-    } catch (error) {
-      if (!(error instanceof CliError) || error.code !== 'join.conflict' || attempt >= MAX_ATTEMPTS)
-        throw error;
-    }
+    const hostFiles =
+      digest.value === undefined || answer.encryptionKey === undefined
+        ? undefined
+        : await encryptHostFiles(host, answer.encryptionKey, context);
+    const updated = await settle(api.update({ ...report, etcd: etcd.value, hostFiles }));
+    if (updated.error === undefined) {
+      trust.servicesKey = updated.value.servicesKey;
+      note(`The cluster ${host.cluster} ${updated.value.isNew ? 'has joined' : 'was updated'}.`);
+    } else if (updated.error.code !== 'join.conflict') throw updated.error;
   }
+  throw new CliError('join.conflict', 'Other hosts keep changing the definition of the cluster.');
 }
 
-async function updateIfNeeded(api: JoinApi, host: KubeadmHost, context: RoundContext): Promise<RoundResult> {
-  const { identity, credentials, admin, apiServerUrl } = host;
-  // This check must precede any change in Kubernetes, because the kubeconfig of a restored copy may lead to the original.
-  const { needsUpdate, portForward, encryptionKey } = await api.check(identity);
-  if (!needsUpdate) return { outcome: 'unchanged' };
-  const hostFiles = await tryCollectHostFiles(host, encryptionKey);
-  const { error: hostFilesError } = hostFiles;
-  const access = portForward ? new PortForwardAccess(admin, context) : undefined;
-  try {
-    const accountUid = await access?.allowMembers(identity.members.map(({ name }) => name));
-    const digest = hash(
-      'sha256',
-      JSON.stringify([
-        credentials,
-        hostFiles.fingerprint,
-        accountUid && [accountUid, apiServerUrl, admin.ca],
-      ]),
-    ).slice(0, 32);
-    const comparison = await api.check({ ...identity, digest, lacksHostFiles: hostFilesError !== undefined });
-    if (!comparison.needsUpdate)
-      return { outcome: 'unchanged', obstacle: comparison.obstacle, hostFilesError };
-    hostFiles.warnings?.forEach(context.report.warn);
-    const { isNew, obstacle } = await api.update({
-      ...identity,
-      digest,
-      credentials,
-      apiServer: access && { url: apiServerUrl, ca: admin.ca, ...(await access.issueToken()) },
-      hostFiles: hostFiles.encrypted,
-    });
-    return { outcome: isNew ? 'registered' : 'updated', obstacle, hostFilesError };
-  } finally {
-    access?.close();
-  }
+/** It encrypts the files too, because a round must know before its check whether they fit. */
+async function computeDigest({ root }: KubeadmHost, hostFilesKey: string): Promise<string> {
+  const { fingerprint, encrypt } = await collect(root, hostFilesKey, PLACEHOLDER_KEY);
+  const encrypted = encrypt();
+  if (JSON.stringify(encrypted).length <= MAX_JOINED_HOST_FILES_BYTES)
+    return hash('sha256', hostFilesKey + fingerprint).slice(0, 32);
+  const largestFiles = encrypted.files.toSorted((a, b) => b.base64.length - a.base64.length).slice(0, 3);
+  throw badAttachmentError(
+    `they need more than ${formatBytes(MAX_JOINED_HOST_FILES_BYTES)}; the largest are ${largestFiles.map(({ name }) => `/${name}`).join(', ')}`,
+    'Move the files that no static pod needs to another folder.',
+  );
 }
 
-async function tryCollectHostFiles(
+const PLACEHOLDER_KEY = { store: '0'.repeat(32), clusterId: '0'.repeat(32), epoch: 1 };
+
+async function encryptHostFiles(
   { root }: KubeadmHost,
-  { store, clusterId, epoch, publicKey }: CheckResult['encryptionKey'],
-): Promise<HostFilesResult> {
+  key: NonNullable<EncryptionKey>,
+  { hostFilesKey, warn }: RoundContext,
+): Promise<EncryptedHostFiles> {
+  const { warnings, encrypt } = await collect(root, hostFilesKey, key);
+  warnings.forEach(warn);
+  return encrypt();
+}
+
+function collect(
+  root: string,
+  publicKey: string,
+  { store, clusterId, epoch }: NonNullable<EncryptionKey>,
+): ReturnType<typeof collectHostFiles> {
+  const key = { store, epoch, dataPublicKey: () => Buffer.from(publicKey, 'base64') };
+  return collectHostFiles('kubeadm', root, key, clusterId);
+}
+
+async function settle<Value>(
+  work: Promise<Value>,
+): Promise<{ value: Value; error?: undefined } | { value?: undefined; error: KlosetError }> {
   try {
-    const key = { store, epoch, dataPublicKey: () => Buffer.from(publicKey, 'base64') };
-    const { fingerprint, warnings, encrypt } = await collectHostFiles('kubeadm', root, key, clusterId);
-    const encrypted = encrypt();
-    if (JSON.stringify(encrypted).length <= MAX_JOINED_HOST_FILES_BYTES)
-      return { fingerprint, warnings, encrypted };
-    const largestFiles = encrypted.files.toSorted((a, b) => b.base64.length - a.base64.length).slice(0, 3);
-    throw badAttachmentError(
-      `they need more than ${formatBytes(MAX_JOINED_HOST_FILES_BYTES)}; the largest are ${largestFiles.map(({ name }) => `/${name}`).join(', ')}`,
-      'Move the files that no static pod needs to another folder.',
-    );
+    return { value: await work };
   } catch (error) {
     if (!isKlosetError(error)) throw error;
     return { error };
   }
+}
+
+function unknownKeyError(): KlosetError {
+  return new CliError('join.refused', "--host-files-key is not a key of the cluster's store.", {
+    advice: 'Fetch the manifest of the join job again, and apply it.',
+  });
+}
+
+function incompleteError(
+  what: string,
+  { message, advice }: { readonly message: string; readonly advice?: string | undefined },
+): CliError {
+  return new CliError('join.incomplete', `The cluster has joined, but ${what}: ${message}`, { advice });
 }

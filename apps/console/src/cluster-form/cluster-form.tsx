@@ -56,17 +56,7 @@ const PEM_FIELDS = [
 ] as const;
 
 /** A change to one of these form fields makes the result of the connection test obsolete. */
-const CONNECTION_FIELDS = [
-  'endpoints',
-  'ca',
-  'cert',
-  'key',
-  'serverName',
-  'user',
-  'password',
-  'apiServerToken',
-  'removed',
-];
+const CONNECTION_FIELDS = ['endpoints', 'ca', 'cert', 'key', 'serverName', 'user', 'password', 'removed'];
 
 export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   // The user's edits are the differences from this version, so later polls must not replace it.
@@ -85,22 +75,12 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   const showApiErrors = (error: unknown): void => showErrors(findFieldErrors(error));
   const connectionTestMutation = useMutation({
     mutationFn: () => {
-      const {
-        endpoints,
-        onlyEndpoints,
-        allowedEndpoints,
-        portForward,
-        tls,
-        auth,
-        credentials,
-        followSeconds,
-        proof,
-      } = toDefinition(values, cluster);
+      const { endpoints, onlyEndpoints, allowedEndpoints, tls, auth, credentials, followSeconds, proof } =
+        toDefinition(values, cluster);
       const body = {
         endpoints: endpoints ?? [],
         onlyEndpoints,
         allowedEndpoints,
-        portForward,
         tls,
         auth,
         credentials,
@@ -174,73 +154,65 @@ export function ClusterForm({ stores, onSaved, ...props }: ClusterFormProps) {
   };
   return (
     <Stack renderRoot={(root) => <form {...root} ref={formRef} onSubmit={submitForm} />} gap="lg" maw={920}>
-      <FormSection title="Connection">
-        {cluster === undefined && (
-          <TextInput
-            label="Name"
-            description="Backups are stored under this name. It cannot be changed later."
-            required
-            maw={440}
-            {...bindField('name')}
-          />
-        )}
-        {cluster === undefined && <NameWarning name={values.name} />}
-        <Textarea
-          label="Endpoints"
-          description="The client URLs of the etcd members, one per line."
-          placeholder="https://10.0.0.1:2379"
-          required
-          rows={3}
-          spellCheck={false}
-          {...bindField('endpoints')}
-        />
-        <SimpleGrid cols={{ base: 1, sm: 3 }}>
-          {PEM_FIELDS.map(([field, label, examplePath]) => (
-            <PemField
-              key={field}
-              label={label}
-              example={examplePath}
-              value={values[field]}
-              error={errors[field]}
-              isStored={hasStoredCredential(field)}
-              onChange={(pem) => applyChanges({ [field]: pem })}
-              onRemove={() => applyChanges({ removed: [...values.removed, field] })}
-            />
-          ))}
-          <TextInput label="TLS server name" placeholder="Optional" {...bindField('serverName')} />
-          <TextInput label="etcd user" placeholder="Optional" autoComplete="off" {...bindField('user')} />
-          <TextInput
-            label="etcd password"
-            type="password"
-            placeholder={hasStoredCredential('password') ? 'Stored. Leave empty to keep it.' : 'Optional'}
-            autoComplete="new-password"
-            {...bindField('password')}
-          />
-          {cluster?.portForward !== undefined && (
+      {cluster?.join?.hosts === undefined && (
+        <FormSection title="Connection">
+          {cluster === undefined && (
             <TextInput
-              label="API server token"
-              description={`The members are reached through ${cluster.portForward.server}.`}
-              type="password"
-              placeholder="Stored. Leave empty to keep it."
-              autoComplete="new-password"
-              {...bindField('apiServerToken')}
+              label="Name"
+              description="Backups are stored under this name. It cannot be changed later."
+              required
+              maw={440}
+              {...bindField('name')}
             />
           )}
-        </SimpleGrid>
-        <Text size="xs" c="dimmed">
-          Credentials are stored encrypted and are never shown again. If you change the endpoints, enter the
-          key and the password again.
-        </Text>
-        <Group>
-          <Button variant="default" loading={connectionTestMutation.isPending} onClick={testConnection}>
-            Test connection
-          </Button>
-        </Group>
-        <RequestError error={connectionTestMutation.error} />
-        {connectionTestMutation.data !== undefined && (
-          <ConnectionTestResult probe={connectionTestMutation.data} />
-        )}
-      </FormSection>
+          {cluster === undefined && <NameWarning name={values.name} />}
+          <Textarea
+            label="Endpoints"
+            description="The client URLs of the etcd members, one per line."
+            placeholder="https://10.0.0.1:2379"
+            required
+            rows={3}
+            spellCheck={false}
+            {...bindField('endpoints')}
+          />
+          <SimpleGrid cols={{ base: 1, sm: 3 }}>
+            {PEM_FIELDS.map(([field, label, examplePath]) => (
+              <PemField
+                key={field}
+                label={label}
+                example={examplePath}
+                value={values[field]}
+                error={errors[field]}
+                isStored={hasStoredCredential(field)}
+                onChange={(pem) => applyChanges({ [field]: pem })}
+                onRemove={() => applyChanges({ removed: [...values.removed, field] })}
+              />
+            ))}
+            <TextInput label="TLS server name" placeholder="Optional" {...bindField('serverName')} />
+            <TextInput label="etcd user" placeholder="Optional" autoComplete="off" {...bindField('user')} />
+            <TextInput
+              label="etcd password"
+              type="password"
+              placeholder={hasStoredCredential('password') ? 'Stored. Leave empty to keep it.' : 'Optional'}
+              autoComplete="new-password"
+              {...bindField('password')}
+            />
+          </SimpleGrid>
+          <Text size="xs" c="dimmed">
+            Credentials are stored encrypted and are never shown again. If you change the endpoints, enter the
+            key and the password again.
+          </Text>
+          <Group>
+            <Button variant="default" loading={connectionTestMutation.isPending} onClick={testConnection}>
+              Test connection
+            </Button>
+          </Group>
+          <RequestError error={connectionTestMutation.error} />
+          {connectionTestMutation.data !== undefined && (
+            <ConnectionTestResult probe={connectionTestMutation.data} />
+          )}
+        </FormSection>
+      )}
       <FormSection title="Backups">
         <SimpleGrid cols={{ base: 1, sm: 3 }}>
           <TextInput

@@ -17,7 +17,6 @@ const FIELDS: readonly (readonly [path: RegExp, field: keyof FormValues, subject
   [/^credentials\.cert/, 'cert', 'The client certificate'],
   [/^credentials\.key/, 'key', 'The private key'],
   [/^credentials\.password/, 'password', 'The password'],
-  [/^credentials\.apiServerToken/, 'apiServerToken', 'The token'],
   [/^tls\.serverName/, 'serverName', 'The server name'],
   [/^auth/, 'user', 'The user'],
   [/^(schedule\.)?cron/, 'cron', 'The schedule'],

@@ -17,7 +17,6 @@ export interface FormValues {
   readonly serverName: string;
   readonly user: string;
   readonly password: string;
-  readonly apiServerToken: string;
   readonly cron: string;
   readonly timeZone: string;
   readonly rpo: string;
@@ -31,7 +30,7 @@ export interface FormValues {
   readonly removed: readonly Credential[];
 }
 
-export type Credential = 'ca' | 'cert' | 'key' | 'password' | 'apiServerToken';
+export type Credential = 'ca' | 'cert' | 'key' | 'password';
 export type FormErrors = Partial<Record<keyof FormValues, string>>;
 
 export const DAILY = formatExactDuration(86_400);
@@ -47,7 +46,6 @@ export function buildInitialValues(store: string, cluster: Cluster | undefined):
     cert: '',
     key: '',
     password: '',
-    apiServerToken: '',
     removed: [],
     serverName: cluster?.tls?.serverName ?? '',
     user: cluster?.auth?.user ?? '',
@@ -176,7 +174,6 @@ export function toDefinition(values: FormValues, cluster: Cluster | undefined): 
     cert: getCredentialUpdate('cert'),
     key: getCredentialUpdate('key'),
     password: getCredentialUpdate('password'),
-    apiServerToken: getCredentialUpdate('apiServerToken'),
   };
   const hasSameCredentials =
     user === (cluster?.auth?.user ?? '') && Object.values(credentials).every((each) => each === undefined);

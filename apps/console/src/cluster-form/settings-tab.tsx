@@ -46,7 +46,7 @@ export default function SettingsTab({ cluster }: { readonly cluster: Cluster }) 
         <Finding
           tone="none"
           title="Joined cluster"
-          message="The cluster's join job maintains its endpoints and credentials, so leave them as they are. It keeps your other changes."
+          message="The cluster's join job maintains its connection. It keeps your other changes."
         />
       )}
       {backsItselfUp(cluster) ? (
@@ -97,7 +97,9 @@ function ReadOnlySettings({ cluster }: { readonly cluster: Cluster }) {
       </Fact>
       <Fact name="TLS">
         {tls === undefined
-          ? 'no settings'
+          ? cluster.join?.hosts === undefined
+            ? 'no settings'
+            : 'on, through the join job'
           : tls.insecureSkipVerify
             ? 'on, without verifying the server'
             : 'on'}

@@ -10,7 +10,7 @@ import { TargetProblem } from '../target-problem.ts';
 type Kube = Pick<KubeClient, 'find'>;
 
 /** `null` tells the API to remove a stored value. */
-export type TargetCredentials = Record<Exclude<CredentialField, `apiServer${string}`>, string | null>;
+export type TargetCredentials = Record<Exclude<CredentialField, 'tunnelKey'>, string | null>;
 
 export interface AttachedSecrets {
   /**

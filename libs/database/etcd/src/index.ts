@@ -8,13 +8,20 @@ export { rankSnapshotSources } from './client/choose-members.ts';
 export { type EtcdClient } from './client/client.ts';
 export { connectEtcd } from './client/connect-etcd.ts';
 export { type Alarm, type Member, type MemberHash, type MemberStatus } from './client/member-types.ts';
-export { type EtcdAuth, type EtcdConnection, type EtcdTls } from './client/connection-settings.ts';
-export { parseApiServer, parseEndpoint, toNormalizedHostPort } from './client/endpoint-address.ts';
+export {
+  type EtcdAuth,
+  type EtcdConnection,
+  type EtcdTls,
+  type Tunnel,
+} from './client/connection-settings.ts';
+export { parseEndpoint, toNormalizedHostPort } from './client/endpoint-address.ts';
 export { EndpointFilter, isValidEndpointPattern } from './client/endpoint-filter.ts';
-export { EtcdError } from './client/etcd-error.ts';
+export { EtcdError, UNREACHABLE_CODES } from './client/etcd-error.ts';
 export { readClientCertificateExpiry } from './client/tls-files.ts';
 export { type V2Data, type WriteTotals } from './client/http-get.ts';
 export { type FoundKeys, type KeyPage, type KeyWrite, type StoredKey } from './client/key-value-types.ts';
 export { findFullestMember, type RankedMember } from './client/rank-members.ts';
+export { serveMember } from './client/tunnel/serve-member.ts';
+export { TunnelKey } from './client/tunnel/tunnel-keys.ts';
 export { isTooCostlyToWatch, tooFarBehindError } from './client/watch-limit.ts';
 export { type WatchedRevision } from './client/watch-member.ts';

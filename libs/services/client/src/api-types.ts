@@ -775,8 +775,8 @@ export interface paths {
     };
     get?: never;
     /**
-     * Register the calling cluster, or update its connection and its host files
-     * @description The API then tests the connection, and starts a backup.
+     * Register the calling cluster, or update its hosts and its host files
+     * @description The API then starts a backup.
      *
      *     Needs a join key, and accepts no API key.
      */
@@ -799,11 +799,55 @@ export interface paths {
     put?: never;
     /**
      * Ask whether a host must update its cluster
-     * @description `etcd-kloset join` begins each round with this request.
+     * @description `etcd-kloset join` begins each round with this request. The job must have its tunnel open.
      *
      *     Needs a join key, and accepts no API key.
      */
     post: operations['checkJoin'];
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/join/clusters/{cluster}/connections/{ticket}': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    /**
+     * Open the WebSocket for one connection of a worker
+     * @description It carries TLS from the worker to the job.
+     *
+     *     Needs a join key, and accepts no API key.
+     */
+    get: operations['openJoinConnection'];
+    put?: never;
+    post?: never;
+    delete?: never;
+    options?: never;
+    head?: never;
+    patch?: never;
+    trace?: never;
+  };
+  '/v1/join/clusters/{cluster}/tunnel': {
+    parameters: {
+      query?: never;
+      header?: never;
+      path?: never;
+      cookie?: never;
+    };
+    /**
+     * Open the WebSocket that keeps a host's join job connected
+     * @description Each message from the API is the ticket of a worker that waits for a connection.
+     *
+     *     Needs a join key, and accepts no API key.
+     */
+    get: operations['openJoinTunnel'];
+    put?: never;
+    post?: never;
     delete?: never;
     options?: never;
     head?: never;
@@ -1718,6 +1762,8 @@ export interface components {
       /** @description The Kubernetes objects that a revert has deleted. */
       deletedUids?: string[];
       detail: string;
+      /** @description The id of the etcd cluster that `recover` creates. */
+      recoveredEtcdCluster?: string;
       revision?: number;
       /**
        * @description The id of a snapshot.
@@ -1920,15 +1966,27 @@ export interface components {
         /** @description The digest of what that host has sent. */
         digest?: string;
         etcdClusterId?: string;
+        /** @description The public key of the job behind each endpoint. The services connect only to these jobs. */
+        hosts?: {
+          /** @description host:port, http://host:port or https://host:port */
+          endpoint: string;
+          key: string;
+        }[];
         /** @description Identifies the one cluster that may update this definition with a join key. */
         id: string;
-        /** @description The etcd member whose host supplies the client certificate and the host files. */
+        /** @description The name of the join key that the cluster uses. */
+        joinKey?: string;
+        /** @description The epoch of the store's key for which the host files are encrypted. */
+        keyEpoch?: number;
+        /** @description The etcd member whose host supplies the host files. */
         member?: string;
         /**
          * Format: date-time
-         * @description When the job replaces `apiServerToken`.
+         * @description Release 0.7 stored it. It has no effect.
          */
         renewAt?: string;
+        /** @description The public key of `credentials.tunnelKey`. */
+        servicesKey?: string;
       };
       /**
        * @example {
@@ -1951,16 +2009,13 @@ export interface components {
        * @enum {string}
        */
       origin: 'configuration' | 'store' | 'discovered';
-      /** @description Reaches the members by port-forwarding through their Kubernetes API server, and never directly. It needs `credentials.apiServerToken`. `allowedEndpoints` then applies to `server`. */
+      /** @description A route that release 0.7 stored. It cannot be set, and the cluster is not backed up until its join job has replaced it. */
       portForward?: {
-        /** @description The pod behind each of the `endpoints`. */
         pods: {
-          /** @description host:port, http://host:port or https://host:port */
           endpoint: string;
           name: string;
           namespace: string;
         }[];
-        /** @description The URL of the API server. */
         server: string;
       };
       /**
@@ -1998,7 +2053,7 @@ export interface components {
          * @example 2026-11-24T19:31:45.123Z
          */
         certificateExpiresAt?: string;
-        fields: ('ca' | 'cert' | 'key' | 'password' | 'apiServerCa' | 'apiServerToken')[];
+        fields: ('ca' | 'cert' | 'key' | 'password' | 'tunnelKey' | 'apiServerCa' | 'apiServerToken')[];
       };
       /** @description Set this while etcd is intentionally stopped. It stops the schedule, continuous backup and connection tests, and the RPO does not apply. */
       suspended?: boolean;
@@ -2147,15 +2202,30 @@ export interface components {
         /** @description The digest of what that host has sent. */
         digest?: string;
         etcdClusterId?: string;
+        /** @description The public key of the job behind each endpoint. The services connect only to these jobs. */
+        hosts?: {
+          /**
+           * Format: etcd-endpoint
+           * @description host:port, http://host:port or https://host:port
+           */
+          endpoint: string;
+          key: string;
+        }[];
         /** @description Identifies the one cluster that may update this definition with a join key. */
         id: string;
-        /** @description The etcd member whose host supplies the client certificate and the host files. */
+        /** @description The name of the join key that the cluster uses. */
+        joinKey?: string;
+        /** @description The epoch of the store's key for which the host files are encrypted. */
+        keyEpoch?: number;
+        /** @description The etcd member whose host supplies the host files. */
         member?: string;
         /**
          * Format: date-time
-         * @description When the job replaces `apiServerToken`.
+         * @description Release 0.7 stored it. It has no effect.
          */
         renewAt?: string;
+        /** @description The public key of `credentials.tunnelKey`. */
+        servicesKey?: string;
       };
       /**
        * @description Labels that are stored with each snapshot. An API key can be limited to clusters with certain labels.
@@ -2177,23 +2247,13 @@ export interface components {
       onlyEndpoints?: boolean;
       /** @description Ignored. */
       readonly origin?: unknown;
-      /** @description Reaches the members by port-forwarding through their Kubernetes API server, and never directly. It needs `credentials.apiServerToken`. `allowedEndpoints` then applies to `server`. */
+      /** @description A route that release 0.7 stored. It cannot be set, and the cluster is not backed up until its join job has replaced it. */
       portForward?: {
-        /** @description The pod behind each of the `endpoints`. */
         pods: {
-          /**
-           * Format: etcd-endpoint
-           * @description host:port, http://host:port or https://host:port
-           */
           endpoint: string;
           name: string;
           namespace: string;
         }[];
-        /**
-         * Format: https-origin
-         * @description The URL of the API server.
-         * @example https://10.0.0.10:6443
-         */
         server: string;
       };
       /**
@@ -2255,12 +2315,8 @@ export interface components {
       /** @description Ignored. */
       readonly warnings?: unknown;
     };
-    /** @description Stored encrypted and never returned. An omitted field keeps its stored value, and `null` removes it. After a change of the endpoints, `portForward`, the user or the TLS settings, `key`, `password` and `apiServerToken` must be sent again. */
+    /** @description Stored encrypted and never returned. An omitted field keeps its stored value, and `null` removes it. After a change of the endpoints, the user or the TLS settings, `key` and `password` must be sent again. */
     ClusterCredentials: {
-      /** @description The CA certificates that verify `portForward.server`, in PEM form. Default: the system’s CAs. */
-      apiServerCa?: string | null;
-      /** @description The bearer token for `portForward.server`. It needs the verbs `get` and `create` on `pods/portforward` of the pods. */
-      apiServerToken?: string | null;
       /** @description The CA certificates that verify the members, in PEM form. */
       ca?: string | null;
       /** @description The client certificate, in PEM form. */
@@ -2269,6 +2325,8 @@ export interface components {
       key?: string | null;
       /** @description The password of `auth.user`. */
       password?: string | null;
+      /** @description The private key with which the services read through the join jobs. The API creates it when a cluster joins. */
+      tunnelKey?: string | null;
     };
     ClusterHealth: {
       /** @description Why the cluster is unhealthy, the most serious reason first. */
@@ -2574,15 +2632,30 @@ export interface components {
         /** @description The digest of what that host has sent. */
         digest?: string;
         etcdClusterId?: string;
+        /** @description The public key of the job behind each endpoint. The services connect only to these jobs. */
+        hosts?: {
+          /**
+           * Format: etcd-endpoint
+           * @description host:port, http://host:port or https://host:port
+           */
+          endpoint: string;
+          key: string;
+        }[];
         /** @description Identifies the one cluster that may update this definition with a join key. */
         id: string;
-        /** @description The etcd member whose host supplies the client certificate and the host files. */
+        /** @description The name of the join key that the cluster uses. */
+        joinKey?: string;
+        /** @description The epoch of the store's key for which the host files are encrypted. */
+        keyEpoch?: number;
+        /** @description The etcd member whose host supplies the host files. */
         member?: string;
         /**
          * Format: date-time
-         * @description When the job replaces `apiServerToken`.
+         * @description Release 0.7 stored it. It has no effect.
          */
         renewAt?: string;
+        /** @description The public key of `credentials.tunnelKey`. */
+        servicesKey?: string;
       };
       /**
        * @description Labels that are stored with each snapshot. An API key can be limited to clusters with certain labels.
@@ -2598,23 +2671,13 @@ export interface components {
        * @default false
        */
       onlyEndpoints?: boolean;
-      /** @description Reaches the members by port-forwarding through their Kubernetes API server, and never directly. It needs `credentials.apiServerToken`. `allowedEndpoints` then applies to `server`. */
+      /** @description A route that release 0.7 stored. It cannot be set, and the cluster is not backed up until its join job has replaced it. */
       portForward?: {
-        /** @description The pod behind each of the `endpoints`. */
         pods: {
-          /**
-           * Format: etcd-endpoint
-           * @description host:port, http://host:port or https://host:port
-           */
           endpoint: string;
           name: string;
           namespace: string;
         }[];
-        /**
-         * Format: https-origin
-         * @description The URL of the API server.
-         * @example https://10.0.0.10:6443
-         */
         server: string;
       };
       /**
@@ -6338,11 +6401,43 @@ export interface components {
       next?: string;
     };
     JoinCheck: {
-      /** @description Changes whenever the credentials or the host files of this host change. */
+      /** @description Changes with the host files and with their key. It is omitted if the host cannot send its files. */
       digest?: string;
+      /** @description It is omitted while the member has no quorum. */
+      etcd?: components['schemas']['JoinMembership'];
+      /**
+       * Format: base64
+       * @description The key that the manifest pins.
+       */
+      hostFilesKey: string;
+      /** @description The public key of the job's host. */
+      hostKey: string;
+      /**
+       * Format: uuid
+       * @description Chosen by the job at its start.
+       */
+      process: string;
+      /** @description Proves which cluster sends the request. Its digest is `join.id` of the definition. */
+      secret: string;
+      /** @description The key that the job trusts now. */
+      servicesKey?: string;
+    };
+    JoinCheckResult: {
+      /** @description Describes `hostFilesKey`. It is omitted if that is not a key of the cluster's store. */
+      encryptionKey?: {
+        clusterId: string;
+        epoch: number;
+        store: string;
+      };
+      /** @description Whether the definition lacks this host, its members, or the files that it supplies. */
+      needsUpdate: boolean;
+      /** @description Why the services cannot back up the cluster. */
+      obstacle?: components['schemas']['Failure'];
+      /** @description The only key that may read through the tunnel. */
+      servicesKey?: string;
+    };
+    JoinMembership: {
       etcdClusterId: string;
-      /** @description The host cannot send its files. */
-      lacksHostFiles?: boolean;
       /** @description The member on the host that sends the request. */
       member: string;
       /** @description The voting members of etcd. */
@@ -6354,50 +6449,12 @@ export interface components {
         endpoint: string;
         name: string;
       }[];
-      /** @description Proves which cluster sends the request. Its digest is `join.id` of the definition. */
-      secret: string;
-    };
-    JoinCheckResult: {
-      /** @description The public key of the store, with which the host encrypts its files. */
-      encryptionKey: {
-        clusterId: string;
-        epoch: number;
-        /** Format: base64 */
-        publicKey: string;
-        store: string;
-      };
-      /** @description Whether this host must send its credentials and files. It must not if another host supplies them, or if `digest` is the stored one. */
-      needsUpdate: boolean;
-      /** @description Why the services cannot back up the cluster. */
-      obstacle?: components['schemas']['Failure'];
-      portForward: boolean;
     };
     JoinUpdate: {
-      /** @description Required if the join key has `portForward`. */
-      apiServer?: {
-        ca: string;
-        /**
-         * Format: date-time
-         * @example 2026-11-24T19:31:45.123Z
-         */
-        renewAt: string;
-        token: string;
-        /**
-         * Format: https-origin
-         * @description The URL of the API server.
-         * @example https://10.0.0.10:6443
-         */
-        url: string;
-      };
-      credentials: {
-        ca: string;
-        cert: string;
-        key: string;
-      };
-      /** @description Changes whenever the credentials or the host files of this host change. */
-      digest: string;
-      etcdClusterId: string;
-      /** @description Encrypted with `encryptionKey`. If they are omitted, the stored files are kept. */
+      /** @description Changes with the host files and with their key. It is omitted if the host cannot send its files. */
+      digest?: string;
+      etcd: components['schemas']['JoinMembership'];
+      /** @description Encrypted with `hostFilesKey`. If they are omitted, the stored files are kept. */
       hostFiles?: {
         clusterId: string;
         files: {
@@ -6410,24 +6467,26 @@ export interface components {
         }[];
         store: string;
       };
-      /** @description The member on the host that sends the request. */
-      member: string;
-      /** @description The voting members of etcd. */
-      members: {
-        /**
-         * Format: etcd-endpoint
-         * @description host:port, http://host:port or https://host:port
-         */
-        endpoint: string;
-        name: string;
-      }[];
+      /**
+       * Format: base64
+       * @description The key that the manifest pins.
+       */
+      hostFilesKey: string;
+      /** @description The public key of the job's host. */
+      hostKey: string;
+      /**
+       * Format: uuid
+       * @description Chosen by the job at its start.
+       */
+      process: string;
       /** @description Proves which cluster sends the request. Its digest is `join.id` of the definition. */
       secret: string;
+      /** @description The key that the job trusts now. */
+      servicesKey?: string;
     };
     JoinUpdateResult: {
       isNew: boolean;
-      /** @description Why the services cannot back up the cluster. */
-      obstacle?: components['schemas']['Failure'];
+      servicesKey: string;
     };
     KeeperOrder: {
       /**
@@ -6884,15 +6943,30 @@ export interface components {
         /** @description The digest of what that host has sent. */
         digest?: string;
         etcdClusterId?: string;
+        /** @description The public key of the job behind each endpoint. The services connect only to these jobs. */
+        hosts?: {
+          /**
+           * Format: etcd-endpoint
+           * @description host:port, http://host:port or https://host:port
+           */
+          endpoint: string;
+          key: string;
+        }[];
         /** @description Identifies the one cluster that may update this definition with a join key. */
         id: string;
-        /** @description The etcd member whose host supplies the client certificate and the host files. */
+        /** @description The name of the join key that the cluster uses. */
+        joinKey?: string;
+        /** @description The epoch of the store's key for which the host files are encrypted. */
+        keyEpoch?: number;
+        /** @description The etcd member whose host supplies the host files. */
         member?: string;
         /**
          * Format: date-time
-         * @description When the job replaces `apiServerToken`.
+         * @description Release 0.7 stored it. It has no effect.
          */
         renewAt?: string;
+        /** @description The public key of `credentials.tunnelKey`. */
+        servicesKey?: string;
       };
       /**
        * @description Labels that are stored with each snapshot. An API key can be limited to clusters with certain labels.
@@ -6908,23 +6982,13 @@ export interface components {
        * @default false
        */
       onlyEndpoints?: boolean;
-      /** @description Reaches the members by port-forwarding through their Kubernetes API server, and never directly. It needs `credentials.apiServerToken`. `allowedEndpoints` then applies to `server`. */
+      /** @description A route that release 0.7 stored. It cannot be set, and the cluster is not backed up until its join job has replaced it. */
       portForward?: {
-        /** @description The pod behind each of the `endpoints`. */
         pods: {
-          /**
-           * Format: etcd-endpoint
-           * @description host:port, http://host:port or https://host:port
-           */
           endpoint: string;
           name: string;
           namespace: string;
         }[];
-        /**
-         * Format: https-origin
-         * @description The URL of the API server.
-         * @example https://10.0.0.10:6443
-         */
         server: string;
       };
       /**
@@ -13303,19 +13367,18 @@ export interface operations {
         /**
          * @example {
          *       "secret": "5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f",
-         *       "etcdClusterId": "cdf818194e3a8c32",
-         *       "members": [
-         *         {
-         *           "name": "cp1",
-         *           "endpoint": "https://10.0.0.1:2379"
-         *         }
-         *       ],
-         *       "member": "cp1",
-         *       "digest": "c0ffee",
-         *       "credentials": {
-         *         "ca": "PEM",
-         *         "cert": "PEM",
-         *         "key": "PEM"
+         *       "hostKey": "hSDwCYkwp1R0i33ctD73Wg2_Og0mOBr066SpjqqbTmo",
+         *       "process": "0b8f6c1e-5d0a-4c57-9a53-2f6f3d1c7e44",
+         *       "hostFilesKey": "3p7bfXt9wbTTW2HC7OQ1Nz+DQ8hbeGdNrfx+FG+IK08=",
+         *       "etcd": {
+         *         "etcdClusterId": "cdf818194e3a8c32",
+         *         "members": [
+         *           {
+         *             "name": "cp1",
+         *             "endpoint": "https://10.0.0.1:2379"
+         *           }
+         *         ],
+         *         "member": "cp1"
          *       }
          *     }
          */
@@ -13370,7 +13433,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `join.name-taken`, `join.other-etcd`, `cluster.exists`. */
+      /** @description Conflict with the current state: `join.name-taken`, `join.other-etcd`, `join.not-connected`, `cluster.exists`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -13463,14 +13526,19 @@ export interface operations {
         /**
          * @example {
          *       "secret": "5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f5f",
-         *       "etcdClusterId": "cdf818194e3a8c32",
-         *       "members": [
-         *         {
-         *           "name": "cp1",
-         *           "endpoint": "https://10.0.0.1:2379"
-         *         }
-         *       ],
-         *       "member": "cp1"
+         *       "hostKey": "hSDwCYkwp1R0i33ctD73Wg2_Og0mOBr066SpjqqbTmo",
+         *       "process": "0b8f6c1e-5d0a-4c57-9a53-2f6f3d1c7e44",
+         *       "hostFilesKey": "3p7bfXt9wbTTW2HC7OQ1Nz+DQ8hbeGdNrfx+FG+IK08=",
+         *       "etcd": {
+         *         "etcdClusterId": "cdf818194e3a8c32",
+         *         "members": [
+         *           {
+         *             "name": "cp1",
+         *             "endpoint": "https://10.0.0.1:2379"
+         *           }
+         *         ],
+         *         "member": "cp1"
+         *       }
          *     }
          */
         'application/json': components['schemas']['JoinCheck'];
@@ -13515,7 +13583,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Conflict with the current state: `join.name-taken`, `join.other-etcd`. */
+      /** @description Conflict with the current state: `join.name-taken`, `join.other-etcd`, `join.not-connected`. */
       409: {
         headers: {
           [name: string]: unknown;
@@ -13572,6 +13640,192 @@ export interface operations {
         };
       };
       /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  openJoinConnection: {
+    parameters: {
+      query?: never;
+      header: {
+        /** @description The public key of the job's host. */
+        'join-host-key': string;
+        /** @description Chosen by the job at its start. */
+        'join-process': string;
+        /** @description Proves which cluster sends the request. Its digest is `join.id` of the definition. */
+        'join-secret': string;
+      };
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+        ticket: string;
+      };
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description The WebSocket is open. */
+      101: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content?: never;
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `join.not-connected`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`. */
+      503: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+    };
+  };
+  openJoinTunnel: {
+    parameters: {
+      query?: never;
+      header: {
+        /** @description The public key of the job's host. */
+        'join-host-key': string;
+        /** @description Chosen by the job at its start. */
+        'join-process': string;
+        /** @description Proves which cluster sends the request. Its digest is `join.id` of the definition. */
+        'join-secret': string;
+      };
+      path: {
+        /** @description The name of a cluster. */
+        cluster: string;
+      };
+      cookie?: never;
+    };
+    requestBody?: never;
+    responses: {
+      /** @description The WebSocket is open. */
+      101: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content?: never;
+      };
+      /** @description Bad request: `http.malformed`, `http.bad-parameter`. */
+      400: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Authentication required: `auth.unauthenticated`. */
+      401: {
+        headers: {
+          /** @description `Bearer`. */
+          'WWW-Authenticate': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Forbidden: `auth.over-quota`. */
+      403: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Conflict with the current state: `join.other-etcd`. */
+      409: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Too many requests: `http.too-many`. */
+      429: {
+        headers: {
+          /** @description Seconds. */
+          'Retry-After': string;
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Internal server error: `service.failed`. */
+      500: {
+        headers: {
+          [name: string]: unknown;
+        };
+        content: {
+          'application/problem+json': components['schemas']['Problem'];
+        };
+      };
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`. */
       503: {
         headers: {
           /** @description Seconds. */

@@ -122,6 +122,13 @@ export { orRedisError, toRedisError, unwrapReplies } from './redis/redis-errors.
 export { assertRedisPolicy } from './redis/redis-policy.ts';
 export { describeRedis } from './redis/redis-url.ts';
 export { redisScript, runScript } from './redis/run-script.ts';
+export {
+  claimTunnel,
+  deriveTunnelId,
+  findTunnel,
+  renewTunnel,
+  type TunnelEntry,
+} from './redis/tunnel-directory.ts';
 export { isFollowerRequest, markFollowerRequest } from './requests/follower-request.ts';
 export { type RequestsQueue } from './requests/request-backup.ts';
 export {

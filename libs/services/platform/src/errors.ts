@@ -47,6 +47,10 @@ export type PlatformErrorCode =
   | 'credentials.unreadable'
   /** A cluster cannot move to another store. */
   | 'cluster.other-store'
+  /** The cluster's definition has `portForward`. It needs the manifest of the join job. */
+  | 'join.outdated'
+  /** The jobs of a majority of the cluster's members have not joined. */
+  | 'join.waiting'
   /** A key for signing definitions is invalid, or does not match its public key. */
   | 'definitions.bad-key'
   /** A definition or a maintenance order must be signed, but there is no signing key. */

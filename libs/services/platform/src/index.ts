@@ -11,6 +11,9 @@ export {
   type ClusterDefinition,
   type ClusterSchedule,
   backsItselfUp,
+  hasJoinedMajority,
+  hasTunnel,
+  needsNewJoinManifest,
   haveDifferentBackupTargets,
   TARGET_UID,
   getActiveFollowSeconds,
@@ -27,13 +30,13 @@ export {
   type WebhookConfig,
 } from './config/configuration.ts';
 export {
-  apiServerSchema,
   clusterDefinitionSchema,
   type ClusterRequest,
   clusterRequestSchema,
   cronSchema,
   DEFAULT_CLUSTER_FIELDS,
   editableDefinitionSchema,
+  tunnelKeySchema,
   endpointPatternSchema,
   endpointSchema,
   labelsSchema,
@@ -42,11 +45,11 @@ export {
   timeZoneSchema,
 } from './config/definition-schema.ts';
 export {
-  CREDENTIAL_FIELDS,
+  STORED_CREDENTIAL_FIELDS,
   type CredentialField,
   MAX_ATTACHMENT_BYTES,
 } from './config/credentials-schema.ts';
-export { getInitialFieldsOfJoinKey } from './config/join-key.ts';
+export { deriveJoinId, getInitialFieldsOfJoinKey } from './config/join-key.ts';
 export { listFields, unwrapField } from './config/schema-fields.ts';
 export { configurationJsonSchema } from './config/json-schema.ts';
 export { memoizeUntilInputChanges } from './config/live-configuration.ts';
@@ -77,6 +80,7 @@ export {
   type RegisteredCluster,
   type RegistryProblem,
 } from './registry/registry-types.ts';
+export { buildTunnel, connectToRelay, RELAY_PROTOCOL } from './registry/connect-to-relay.ts';
 export { resolveAttachments, resolveConnection } from './registry/resolve-connection.ts';
 export {
   parseDefinitionKeys,

@@ -1,6 +1,6 @@
 /* The files of a kubeadm control-plane host whose etcd member is a real process of the test. */
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type CertificateFiles, type EtcdCluster, type EtcdMember } from '@etcd-kloset/testing';
 
@@ -62,7 +62,17 @@ export class KubeadmHost {
   }
 
   setKubernetesVersion(version: string, ...flags: string[]): void {
-    this.#writePod('kube-apiserver', version, ['--advertise-address=127.0.0.1', ...flags]);
+    this.#writePod('kube-apiserver', version, [
+      '--advertise-address=127.0.0.1',
+      `--service-account-signing-key-file=${PKI}/sa.key`,
+      ...flags,
+    ]);
+  }
+
+  /** A join job starts a round when it sees this. */
+  touchManifests(): void {
+    const now = new Date();
+    utimesSync(path.join(this.root, '/etc/kubernetes/manifests/etcd.yaml'), now, now);
   }
 
   setClientCertificate({ cert, key }: CertificateFiles): void {

@@ -1,6 +1,6 @@
 import {
   clusterRequestSchema,
-  CREDENTIAL_FIELDS,
+  STORED_CREDENTIAL_FIELDS,
   editableDefinitionSchema,
   MAX_ATTACHMENT_BYTES,
 } from '@etcd-kloset/platform';
@@ -167,7 +167,7 @@ const clusterSchema = z
       description: 'Files that are attached to each snapshot. Shown only to administrators.',
     }),
     storedCredentials: z
-      .object({ fields: z.array(z.enum(CREDENTIAL_FIELDS)), certificateExpiresAt: time.optional() })
+      .object({ fields: z.array(z.enum(STORED_CREDENTIAL_FIELDS)), certificateExpiresAt: time.optional() })
       .optional()
       .meta({ description: 'Which `credentials` are stored. Their values are never returned.' }),
     storedAttachments: z

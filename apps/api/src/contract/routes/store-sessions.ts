@@ -289,6 +289,11 @@ export const recordStoreAccess = defineRoute({
           .max(MAX_DELETED_UIDS)
           .optional()
           .meta({ description: 'The Kubernetes objects that a revert has deleted.' }),
+        recoveredEtcdCluster: z
+          .string()
+          .regex(/^[0-9a-f]{1,16}$/)
+          .optional()
+          .meta({ description: 'The id of the etcd cluster that `recover` creates.' }),
         undoneEtcdCluster: z
           .string()
           .regex(/^[0-9a-f]{1,16}$/)

@@ -219,8 +219,8 @@ export interface CommandOptions {
     & Values<'copyKeysFrom' | 'store' | 'retryTimeout' | 'asOf'>
     & Lists<'recipient' | 'passphraseFile' | 'generateIdentity'>;
   'join':
-    & Flags<'json' | 'quiet'>
-    & Values<'cluster' | 'hostRoot' | 'api' | 'apiKeyFile'>;
+    & Flags<'quiet'>
+    & Values<'cluster' | 'hostRoot' | 'api' | 'apiKeyFile' | 'hostFilesKey' | 'readyFile'>;
   'follow':
     & Flags<'insecureSkipTlsVerify' | 'insecureTransport' | 'onlyEndpoints' | 'cache' | 'quiet'>
     & Values<'store' | 'retryTimeout' | 'cluster' | 'cacert' | 'cert' | 'key' | 'tlsServerName' | 'user' | 'password' | 'passwordFile' | 'dialTimeout' | 'commandTimeout' | 'hashTimeout' | 'stallTimeout' | 'interval' | 'hashInterval' | 'attachPreset' | 'attachRoot' | 'proof' | 'spoolDir' | 'cacheDir' | 'keyCommand' | 'storeId'>

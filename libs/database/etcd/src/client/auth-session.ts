@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { cancelledError, type EtcdAuth } from './connection-settings.ts';
 import { type CallOptions, type Endpoint } from './endpoint.ts';
-import { combineFailures, EtcdError, type EtcdErrorCode, PORT_FORWARD_CODES } from './etcd-error.ts';
+import { combineFailures, EtcdError, type EtcdErrorCode, UNREACHABLE_CODES } from './etcd-error.ts';
 import { AUTHENTICATE, type Method } from './wire/messages.ts';
 
 export type CallSettings = Pick<CallOptions, 'requireLeader' | 'timeoutMs'>;
@@ -14,7 +14,7 @@ const TOKEN_PAUSES_MS = [0, 100, 200, 400, 800, 1600, 3200];
 
 /** Errors that are specific to one endpoint, so another endpoint may succeed. */
 export const ENDPOINT_SPECIFIC_CODES: ReadonlySet<EtcdErrorCode> = new Set([
-  'etcd.unreachable',
+  ...UNREACHABLE_CODES,
   'etcd.timeout',
   'etcd.tls',
   'etcd.no-leader',
@@ -22,7 +22,6 @@ export const ENDPOINT_SPECIFIC_CODES: ReadonlySet<EtcdErrorCode> = new Set([
   'etcd.unsupported',
   'etcd.bad-response',
   'etcd.failed',
-  ...PORT_FORWARD_CODES,
 ]);
 
 /** Authenticates calls with one token for all members, and renews the token when it is rejected. */

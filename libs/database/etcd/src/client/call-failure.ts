@@ -137,8 +137,6 @@ const BY_TEXT: readonly (readonly [text: string, meaning: ErrorDescription])[] =
 interface FailedCall {
   readonly endpoint: string;
   readonly timeoutMs: number;
-  /** Whether the connection goes through an API server. */
-  readonly isForwarded?: boolean;
 }
 
 /** Converts the gRPC status of a failed call into an `EtcdError`. */
@@ -154,10 +152,7 @@ export function grpcStatusToEtcdError(status: GrpcStatus, call: FailedCall): Etc
   });
 }
 
-function classifyStatus(
-  { code, details }: GrpcStatus,
-  { timeoutMs, isForwarded }: FailedCall,
-): ErrorDescription {
+function classifyStatus({ code, details }: GrpcStatus, { timeoutMs }: FailedCall): ErrorDescription {
   switch (code) {
     case GRPC.DEADLINE_EXCEEDED:
       return {
@@ -170,8 +165,8 @@ function classifyStatus(
     case GRPC.UNAVAILABLE:
       return {
         code: 'etcd.unreachable',
-        description: `${isForwarded === true ? 'or the port-forwarding to it ' : ''}ended the connection (${details})`,
-        advice: `Check whether this member${isForwarded === true ? ', its kubelet or the API server' : ''} has stopped.`,
+        description: `ended the connection (${details})`,
+        advice: 'Check whether this member has stopped.',
         retryable: true,
       };
     case GRPC.UNIMPLEMENTED:

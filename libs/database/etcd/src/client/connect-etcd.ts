@@ -25,7 +25,7 @@ export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClien
     received: receivedBytesCounter,
     tls: connection.tls,
     filter: connection.allowedEndpoints && new EndpointFilter(connection.allowedEndpoints),
-    portForward: connection.portForward,
+    tunnel: connection.tunnel,
     dialTimeoutMs: connection.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
     commandTimeoutMs: connection.commandTimeoutMs ?? COMMAND_TIMEOUT_MS,
     windowBytes: connection.windowBytes,
@@ -40,8 +40,8 @@ export async function connectEtcd(connection: EtcdConnection): Promise<EtcdClien
 
   const session = new Session(connection.auth, endpoints, endpointSettings.signal);
   const memberDirectory = new MemberDirectory(endpoints, endpointSettings, session, {
-    // With port-forwarding, an advertised URL is either a given endpoint, whose own error says more, or has no pod.
-    onlyGiven: connection.onlyEndpoints === true && connection.portForward === undefined,
+    // With a tunnel, an advertised URL is either a given endpoint, whose own error says more, or has no job.
+    onlyGiven: connection.onlyEndpoints === true && connection.tunnel === undefined,
   });
   const close = () => {
     closeController.abort();

@@ -1,7 +1,9 @@
+import { type Duplex } from 'node:stream';
 import { unlessAborted } from '@etcd-kloset/timing';
 import { type EndpointFilter } from './endpoint-filter.ts';
 import { EtcdError } from './etcd-error.ts';
 import { type ReceivedBytes } from './received-bytes-counter.ts';
+import { type TunnelKey } from './tunnel/tunnel-keys.ts';
 
 /** The settings for connecting to a cluster. No file is read until {@link connectEtcd} is called. */
 export interface EtcdConnection {
@@ -31,22 +33,21 @@ export interface EtcdConnection {
   readonly onlyEndpoints?: boolean;
   /** Patterns of the only addresses to connect to, advertised URLs included: see {@link EndpointFilter}. Default: any. */
   readonly allowedEndpoints?: readonly string[] | undefined;
-  /** Makes every connection go through a Kubernetes API server. `allowedEndpoints` then applies to its address. */
-  readonly portForward?: PortForward | undefined;
+  /** Makes every connection go through the join job of a member's host. `tls` and `allowedEndpoints` then do not apply. */
+  readonly tunnel?: Tunnel | undefined;
   /** Called while connecting for each endpoint that fails although another one works. */
   readonly onUnreachable?: ((error: EtcdError) => void) | undefined;
   /** Cancels all current and future calls of the client. */
   readonly signal?: AbortSignal;
 }
 
-export interface PortForward {
-  /** The URL of the API server. */
-  readonly server: string;
-  /** The pod behind each endpoint. An address without a pod is not contacted. */
-  readonly pods: readonly { readonly endpoint: string; readonly namespace: string; readonly name: string }[];
-  /** The CAs that verify the API server, as PEM text. Default: the system's. */
-  readonly ca?: string | undefined;
-  readonly token: string | undefined;
+export interface Tunnel {
+  /** The key with which the jobs recognise the services. */
+  readonly key: TunnelKey;
+  /** The public key of the job behind each endpoint. Any other address is not contacted. */
+  readonly hosts: readonly { readonly endpoint: string; readonly key: string }[];
+  /** Opens a stream of bytes to a job. It resolves to undefined if the job is not connected. */
+  readonly open: (hostKey: string, signal: AbortSignal) => Promise<Duplex | undefined>;
 }
 
 export interface RevisionLimit {
@@ -82,7 +83,7 @@ export interface EtcdAuth {
 export interface EndpointSettings {
   readonly tls: EtcdTls | undefined;
   readonly filter?: EndpointFilter | undefined;
-  readonly portForward?: PortForward | undefined;
+  readonly tunnel?: Tunnel | undefined;
   readonly dialTimeoutMs: number;
   readonly commandTimeoutMs: number;
   readonly windowBytes?: number | undefined;

@@ -9,6 +9,7 @@ import { EtcdError } from './etcd-error.ts';
 import { loadHttp2 } from './lazy-http-modules.ts';
 import { type MemberSocket, openSocket, type SocketSettings } from './open-socket.ts';
 import { loadSecureContext } from './tls-files.ts';
+import { jobDisconnectedError } from './tunnel/open-tunnel.ts';
 
 /**
  * The flow-control window for streams and connections. HTTP/2's default of 64 KiB halves the speed of a
@@ -28,7 +29,7 @@ export async function dial(
 ): Promise<ClientHttp2Session> {
   const { dialTimeoutMs, windowBytes: streamWindowBytes = WINDOW_BYTES, signal } = settings;
   const secureContext = settings.tls && (await loadSecureContext(settings.tls));
-  const socket = await openSocket(address, settings);
+  const socket = await openSocket(address, 'h2', settings);
 
   let firstSocketError: Error | undefined;
   const dialFailureDeferred = Promise.withResolvers<never>();
@@ -65,10 +66,11 @@ export async function dial(
     return session;
   } catch (error) {
     socket.destroy();
+    if (settings.tunnel !== undefined && !signal.aborted)
+      throw jobDisconnectedError(address.text, 'has lost its connection');
     if (error instanceof EtcdError) throw error;
-    if (firstSocketError instanceof EtcdError) throw firstSocketError;
     throw await diagnoseDialFailure(firstSocketError ?? (error as Error), address, settings.tls, () =>
-      openSocket(address, settings),
+      openSocket(address, 'h2', settings),
     );
   } finally {
     clearTimeout(timer);

@@ -76,18 +76,6 @@ export function parseEndpoint(endpointText: string): EndpointAddress {
   return { text: unquotedEndpoint, host, port, secure: usesTls };
 }
 
-/**
- * Parses the URL of a Kubernetes API server. Its port may be omitted, as in a kubeconfig.
- *
- * @throws EtcdError `etcd.bad-endpoint`
- */
-export function parseApiServer(server: string): EndpointAddress {
-  const url = URL.parse(server);
-  if (url?.protocol !== 'https:' || url.href !== `${url.origin}/`)
-    throw badEndpointError('The address of the API server is not valid.', 'Write https://host:port.');
-  return { ...parseEndpoint(`https://${url.hostname}:${url.port || 443}`), text: url.origin };
-}
-
 /** Normalises an address, so that different spellings of it compare as equal. */
 export function toNormalizedHostPort({ host, port }: EndpointAddress): string {
   const [address, zone] = host.split('%');

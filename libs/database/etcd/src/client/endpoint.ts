@@ -4,7 +4,7 @@ import { cancelledError, type EndpointSettings, type EtcdTls } from './connectio
 import { grpcStatusToEtcdError } from './call-failure.ts';
 import { dial } from './dial.ts';
 import { type EndpointAddress } from './endpoint-address.ts';
-import { EtcdError } from './etcd-error.ts';
+import { EtcdError, UNREACHABLE_CODES } from './etcd-error.ts';
 import {
   BoundedResponse,
   type Call,
@@ -14,6 +14,7 @@ import {
   startCall,
 } from './grpc/call.ts';
 import { type HttpAnswer, httpGet } from './http-get.ts';
+import { jobDisconnectedError } from './tunnel/open-tunnel.ts';
 import { type Method } from './wire/messages.ts';
 
 /** The default size limit of a unary response: fifty times the member list of a large cluster. */
@@ -40,7 +41,8 @@ export class Endpoint {
 
   constructor(address: EndpointAddress, settings: EndpointSettings) {
     this.address = address;
-    const usesTls = address.secure ?? settings.tls !== undefined;
+    // A tunnel brings its own TLS.
+    const usesTls = settings.tunnel === undefined && (address.secure ?? settings.tls !== undefined);
     this.#settings = { ...settings, tls: usesTls ? (settings.tls ?? NO_FILES) : undefined };
   }
 
@@ -111,14 +113,14 @@ export class Endpoint {
   }
 
   toEtcdError(status: GrpcStatus, timeoutMs = this.#settings.commandTimeoutMs): EtcdError {
-    const { signal, portForward } = this.#settings;
+    const { signal, tunnel } = this.#settings;
     if (signal.aborted) return cancelledError(signal);
-    const failure = grpcStatusToEtcdError(status, {
-      endpoint: this.address.text,
-      timeoutMs,
-      isForwarded: portForward !== undefined,
-    });
-    this.isResponsive = failure.code !== 'etcd.timeout' && failure.code !== 'etcd.unreachable';
+    const endpoint = this.address.text;
+    const failure =
+      tunnel !== undefined && status.isConnectionLost === true
+        ? jobDisconnectedError(endpoint, 'has lost its connection')
+        : grpcStatusToEtcdError(status, { endpoint, timeoutMs });
+    this.isResponsive = failure.code !== 'etcd.timeout' && !UNREACHABLE_CODES.includes(failure.code);
     return failure;
   }
 

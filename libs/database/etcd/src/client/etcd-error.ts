@@ -11,18 +11,10 @@ export type EtcdErrorCode =
   | 'etcd.unreachable'
   /** The connection or the call timed out. */
   | 'etcd.timeout'
-  /** The API server of `portForward` does not answer, or fails. The state of etcd is unknown. */
-  | 'etcd.api-server-unreachable'
-  /** The API server of `portForward` reports that it cannot read from etcd. */
-  | 'etcd.api-server-without-etcd'
-  /** The certificate of the API server of `portForward` cannot be verified. */
-  | 'etcd.api-server-untrusted'
-  /** The API server of `portForward` rejects the token, or the token may not forward ports. */
-  | 'etcd.api-server-denied'
-  /** A member's pod does not exist, or `portForward` names none for it. */
-  | 'etcd.pod-missing'
-  /** The kubelet or the container runtime of a member's pod does not forward the connection. */
-  | 'etcd.kubelet-unreachable'
+  /** The join job of a member's host is not connected, so the state of that member is unknown. */
+  | 'etcd.job-disconnected'
+  /** A service cannot reach Redis, or the replica of the API that holds the tunnel of a join job. */
+  | 'etcd.relay-unreachable'
   /** The TLS connection failed. `context.reason` names the cause. */
   | 'etcd.tls'
   /** Authentication failed. `context.reason` names the cause. */
@@ -64,17 +56,12 @@ export type EtcdErrorCode =
   /** Any other failure that the member reports. */
   | 'etcd.failed';
 
-/** The failures between the client and a member's pod. */
-export const PORT_FORWARD_CODES = [
-  'etcd.api-server-unreachable',
-  'etcd.api-server-without-etcd',
-  'etcd.api-server-untrusted',
-  'etcd.api-server-denied',
-  'etcd.pod-missing',
-  'etcd.kubelet-unreachable',
-] as const satisfies readonly EtcdErrorCode[];
-
-export type PortForwardErrorCode = (typeof PORT_FORWARD_CODES)[number];
+/** The codes that mean that no connection to a member could be opened or kept. */
+export const UNREACHABLE_CODES: readonly EtcdErrorCode[] = [
+  'etcd.unreachable',
+  'etcd.job-disconnected',
+  'etcd.relay-unreachable',
+];
 
 export type TlsFailure =
   | 'unknown-ca'
@@ -102,15 +89,13 @@ export class EtcdError extends KlosetError<EtcdErrorCode> {
   }
 }
 
-/** Combines the errors of all endpoints into one. An error that they all have, such as the API server's, is returned unchanged. */
+/** Combines the errors of all endpoints into one. An error that they all have is returned unchanged. */
 export function combineFailures(action: string, failures: readonly EtcdError[]): EtcdError {
   const [firstFailure] = failures;
   if (firstFailure !== undefined && failures.every(({ message }) => message === firstFailure.message))
     return firstFailure;
-  const commonCause =
-    failures.find(({ code }) => code === 'etcd.cancelled') ??
-    failures.find(({ code }) => code === 'etcd.api-server-without-etcd');
-  if (commonCause !== undefined) return commonCause;
+  const cancellation = failures.find(({ code }) => code === 'etcd.cancelled');
+  if (cancellation !== undefined) return cancellation;
   const haveSameCode =
     firstFailure !== undefined && failures.every((failure) => failure.code === firstFailure.code);
   const failureListText = failures.map((failure) => `\n  ${failure.message}`).join('');

@@ -24,7 +24,7 @@ export interface HttpAnswer {
  */
 export async function httpGet(
   address: EndpointAddress,
-  { tls, filter, portForward, signal }: Pick<EndpointSettings, 'tls' | 'filter' | 'portForward' | 'signal'>,
+  { tls, filter, tunnel, signal }: Pick<EndpointSettings, 'tls' | 'filter' | 'tunnel' | 'signal'>,
   path: string,
   timeoutMs: number,
 ): Promise<HttpAnswer | undefined> {
@@ -33,9 +33,9 @@ export async function httpGet(
   let socket: MemberSocket | undefined;
   try {
     const secureContext = tls && (await loadSecureContext(tls));
-    socket = await openSocket(address, {
+    socket = await openSocket(address, 'http/1.1', {
       filter,
-      portForward,
+      tunnel,
       dialTimeoutMs: timeoutMs,
       signal: timeoutOrAbortSignal,
     });

@@ -82,8 +82,8 @@ export class MemberDirectory {
     try {
       return this.#balancedEndpointsByMemberId.get(id) ?? (await this.#findDirectEndpoint(member));
     } catch (error) {
-      // A forwarded port always leads to the same pod.
-      if (!(error instanceof EtcdError) || this.#settings.portForward !== undefined) throw error;
+      // A tunnel always leads to the same member.
+      if (!(error instanceof EtcdError) || this.#settings.tunnel !== undefined) throw error;
       await this.#findMembersBehindBalancers();
       const endpoint = this.#balancedEndpointsByMemberId.get(id);
       if (endpoint === undefined) throw error;

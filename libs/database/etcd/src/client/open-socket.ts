@@ -5,8 +5,9 @@ import { cancelledError, type EndpointSettings } from './connection-settings.ts'
 import { connectTimeoutError, tcpConnectError } from './dial-failure.ts';
 import { type EndpointAddress } from './endpoint-address.ts';
 import { EtcdError } from './etcd-error.ts';
+import { openTunnel } from './tunnel/open-tunnel.ts';
 
-export type SocketSettings = Pick<EndpointSettings, 'filter' | 'portForward' | 'dialTimeoutMs' | 'signal'>;
+export type SocketSettings = Pick<EndpointSettings, 'filter' | 'tunnel' | 'dialTimeoutMs' | 'signal'>;
 
 /** The bytes to and from a member's client port. */
 export type MemberSocket = Duplex & Pick<Socket, 'bytesRead'>;
@@ -19,18 +20,19 @@ export type MemberSocket = Duplex & Pick<Socket, 'bytesRead'>;
 const KEEP_ALIVE_MS = 50_000;
 
 /**
- * Opens every connection to a member: through the API server if the settings have `portForward`, and otherwise directly.
+ * Opens every connection to a member: through its join job if the settings have a `tunnel`, and otherwise directly.
  *
+ * @param protocol what the caller will speak. The job needs to know that in advance
  * @throws EtcdError
  */
-export async function openSocket(address: EndpointAddress, settings: SocketSettings): Promise<MemberSocket> {
-  const { filter, portForward, dialTimeoutMs, signal } = settings;
+export async function openSocket(
+  address: EndpointAddress,
+  protocol: 'h2' | 'http/1.1',
+  settings: SocketSettings,
+): Promise<MemberSocket> {
+  const { filter, tunnel, dialTimeoutMs, signal } = settings;
   if (signal.aborted) throw cancelledError(signal);
-  if (portForward !== undefined) {
-    // The module is loaded on demand, because it imports Node's HTTP modules and a YAML parser.
-    const { openPortForward } = await import('./port-forward/open-port-forward.ts');
-    return openPortForward(address, portForward, settings);
-  }
+  if (tunnel !== undefined) return openTunnel(address, protocol, tunnel, settings);
   const socket = net.connect({
     ...filter?.requireAllowed(address),
     host: address.host,

@@ -7,6 +7,7 @@ import {
   EtcdError,
   type Member,
   type RankedMember,
+  UNREACHABLE_CODES,
 } from '@etcd-kloset/etcd';
 import {
   type Observer,
@@ -135,7 +136,7 @@ async function readQuorumRevision(client: EtcdClient, warn: Observer['warn']): P
   try {
     return await client.linearizableRevision();
   } catch (error) {
-    const unavailabilityCodes: readonly string[] = ['etcd.no-leader', 'etcd.timeout', 'etcd.unreachable'];
+    const unavailabilityCodes: readonly string[] = ['etcd.no-leader', 'etcd.timeout', ...UNREACHABLE_CODES];
     if (!(error instanceof EtcdError) || !unavailabilityCodes.includes(error.code)) throw error;
     warn?.(`the cluster has no quorum: the snapshot may be older than the newest write (${error.message})`);
     return undefined;

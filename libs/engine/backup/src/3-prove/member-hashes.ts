@@ -4,6 +4,7 @@ import {
   type Member,
   type MemberHash,
   type RankedMember,
+  UNREACHABLE_CODES,
 } from '@etcd-kloset/etcd';
 import { withTimeoutOr } from '@etcd-kloset/timing';
 
@@ -200,7 +201,7 @@ async function requestHashWithRetry(
   revision: bigint,
 ): Promise<MemberHash | EtcdError> {
   const answer = await requestHashOnce(client, member, revision);
-  const isUnreachable = answer instanceof EtcdError && answer.code === 'etcd.unreachable';
+  const isUnreachable = answer instanceof EtcdError && UNREACHABLE_CODES.includes(answer.code);
   return isUnreachable ? requestHashOnce(client, member, revision) : answer;
 }
 

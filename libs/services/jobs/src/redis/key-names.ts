@@ -28,6 +28,10 @@ export const keys = {
   /** The encrypted logout URL of the provider for one session. */
   signOut: (prefix: string, id: string) => `${prefix}:sign-out:${id}`,
   registry: (prefix: string) => `${prefix}:registry`,
+  /** Which replica of the API holds the tunnel of a join job. */
+  tunnel: (prefix: string, id: string) => `${prefix}:tunnel:${id}`,
+  /** Since when other hosts have asked for the name of a joined cluster whose own jobs are silent. */
+  joinTakeover: (prefix: string, cluster: string) => `${prefix}:join-takeover:${cluster}`,
   schedule: (prefix: string, name: string) => `${prefix}:schedule:${name}`,
   /** The webhooks that have a queue, scored by when they were last seen in a configuration. */
   webhooks: (prefix: string) => `${prefix}:webhook-names`,

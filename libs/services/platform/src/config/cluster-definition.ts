@@ -26,6 +26,24 @@ export function backsItselfUp({ endpoints }: Pick<ClusterDefinition, 'endpoints'
   return endpoints.length === 0;
 }
 
+/** Whether the services reach the cluster through its join jobs. */
+export function hasTunnel({ join }: Pick<ClusterDefinition, 'join'>): boolean {
+  return join?.hosts !== undefined;
+}
+
+/** Whether the definition was written for a join job without a tunnel, or for port-forwarding. */
+export function needsNewJoinManifest(cluster: Pick<ClusterDefinition, 'join' | 'portForward'>): boolean {
+  return cluster.portForward !== undefined || (cluster.join?.member !== undefined && !hasTunnel(cluster));
+}
+
+/** Whether the jobs of a majority of the members have joined. Before that, no backup could be verified. */
+export function hasJoinedMajority({
+  join,
+  endpoints,
+}: Pick<ClusterDefinition, 'join' | 'endpoints'>): boolean {
+  return 2 * (join?.hosts?.length ?? 0) > endpoints.length;
+}
+
 /** Returns the cluster's schedule, unless that is paused or the cluster is suspended. */
 export function getActiveSchedule({
   schedule,

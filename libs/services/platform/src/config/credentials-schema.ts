@@ -1,7 +1,10 @@
 import * as z from 'zod';
 
-export const CREDENTIAL_FIELDS = ['ca', 'cert', 'key', 'password', 'apiServerCa', 'apiServerToken'] as const;
+export const CREDENTIAL_FIELDS = ['ca', 'cert', 'key', 'password', 'tunnelKey'] as const;
 export type CredentialField = (typeof CREDENTIAL_FIELDS)[number];
+
+/** A stored definition with `portForward` has the last two. */
+export const STORED_CREDENTIAL_FIELDS = [...CREDENTIAL_FIELDS, 'apiServerCa', 'apiServerToken'] as const;
 
 /** A cluster's credentials in plain text. */
 export type Credentials = Readonly<Partial<Record<CredentialField, string>>>;
@@ -21,19 +24,15 @@ export const credentialsSchema = z
       'The private key of the client certificate, in PEM form, without a passphrase.',
     ),
     password: credentialSchema(1024, 'The password of `auth.user`.'),
-    apiServerCa: credentialSchema(
-      256 * 1024,
-      'The CA certificates that verify `portForward.server`, in PEM form. Default: the system’s CAs.',
-    ),
-    apiServerToken: credentialSchema(
-      16 * 1024,
-      'The bearer token for `portForward.server`. It needs the verbs `get` and `create` on `pods/portforward` of the pods.',
+    tunnelKey: credentialSchema(
+      43,
+      'The private key with which the services read through the join jobs. The API creates it when a cluster joins.',
     ),
   })
   .meta({
     id: 'ClusterCredentials',
     description:
-      'Stored encrypted and never returned. An omitted field keeps its stored value, and `null` removes it. After a change of the endpoints, `portForward`, the user or the TLS settings, `key`, `password` and `apiServerToken` must be sent again.',
+      'Stored encrypted and never returned. An omitted field keeps its stored value, and `null` removes it. After a change of the endpoints, the user or the TLS settings, `key` and `password` must be sent again.',
   });
 
 /** An attachment's name may have no slash and no leading dot, because it becomes a file name when the attachment is restored. */
@@ -56,7 +55,7 @@ const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 export const storedSecretsSchema = z.strictObject({
   credentials: z
     .strictObject({
-      fields: z.array(z.enum(CREDENTIAL_FIELDS)),
+      fields: z.array(z.enum(STORED_CREDENTIAL_FIELDS)),
       epoch: z.number().int().positive(),
       sha256,
       certificateExpiresAt: z.string().optional(),

@@ -1,4 +1,4 @@
-import { isValidEndpointPattern, parseApiServer, parseEndpoint } from '@etcd-kloset/etcd';
+import { isValidEndpointPattern, parseEndpoint } from '@etcd-kloset/etcd';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { clusterName, storeName } from '@etcd-kloset/jobs/internal';
 import { getUtcOffsetMs } from '@etcd-kloset/timing';
@@ -27,12 +27,6 @@ export const endpointSchema = z
   .max(300)
   .check(toZodCheck(findEndpointProblem))
   .meta({ description: 'host:port, http://host:port or https://host:port' });
-
-export const apiServerSchema = z
-  .string()
-  .max(300)
-  .check(toZodCheck(findApiServerProblem))
-  .meta({ description: 'The URL of the API server.', examples: ['https://10.0.0.10:6443'] });
 
 export const ENDPOINT_PATTERN_RULE =
   'is not a host name (such as *.shop.svc), an IP address or a CIDR range, with an optional :PORT';
@@ -177,26 +171,19 @@ const endpoints = z
   .default([])
   .meta({ description: 'Client URLs of its members. Omit them for a cluster that backs itself up.' });
 
-const kubernetesName = z
-  .string()
-  .max(253)
-  .regex(/^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/, 'is not the name of a Kubernetes object');
-
-/** Only the API accepts this field, because its token is a stored credential. */
+/** Stored definitions have this field, and their credentials are encrypted for it. */
 const portForward = z
   .strictObject({
-    server: apiServerSchema,
-    pods: z
-      .array(z.strictObject({ endpoint: endpointSchema, namespace: kubernetesName, name: kubernetesName }))
-      .min(1)
-      .max(50)
-      .meta({ description: 'The pod behind each of the `endpoints`.' }),
+    server: z.string(),
+    pods: z.array(z.strictObject({ endpoint: z.string(), namespace: z.string(), name: z.string() })),
   })
   .optional()
   .meta({
     description:
-      'Reaches the members by port-forwarding through their Kubernetes API server, and never directly. It needs `credentials.apiServerToken`. `allowedEndpoints` then applies to `server`.',
+      'A route that release 0.7 stored. It cannot be set, and the cluster is not backed up until its join job has replaced it.',
   });
+
+export const tunnelKeySchema = z.string().regex(/^[\w-]{43}$/, 'is not a key of 32 bytes in Base64url');
 
 const credentialsTag = z.string().min(1).max(200).optional().meta({
   description:
@@ -212,11 +199,30 @@ const join = z
         description: 'Identifies the one cluster that may update this definition with a join key.',
       }),
     member: z.string().max(253).optional().meta({
-      description: 'The etcd member whose host supplies the client certificate and the host files.',
+      description: 'The etcd member whose host supplies the host files.',
     }),
     etcdClusterId: z.string().max(16).optional(),
     digest: z.string().max(64).optional().meta({ description: 'The digest of what that host has sent.' }),
-    renewAt: z.iso.datetime().optional().meta({ description: 'When the job replaces `apiServerToken`.' }),
+    renewAt: z.iso.datetime().optional().meta({ description: 'Release 0.7 stored it. It has no effect.' }),
+    joinKey: z
+      .string()
+      .max(200)
+      .optional()
+      .meta({ description: 'The name of the join key that the cluster uses.' }),
+    keyEpoch: z.int().positive().optional().meta({
+      description: "The epoch of the store's key for which the host files are encrypted.",
+    }),
+    servicesKey: tunnelKeySchema
+      .optional()
+      .meta({ description: 'The public key of `credentials.tunnelKey`.' }),
+    hosts: z
+      .array(z.strictObject({ endpoint: endpointSchema, key: tunnelKeySchema }))
+      .max(50)
+      .optional()
+      .meta({
+        description:
+          'The public key of the job behind each endpoint. The services connect only to these jobs.',
+      }),
   })
   .optional()
   .meta({
@@ -265,16 +271,6 @@ function findEndpointProblem(endpoint: string): string | undefined {
     const { advice = '' } = error;
     const adviceRevealsEndpoint = advice.includes(endpoint.replaceAll(/^[\s"']+|[\s"'/]+$/g, ''));
     return `is not an endpoint of etcd. ${adviceRevealsEndpoint ? 'Write host:port, http://host:port or https://host:port.' : advice}`.trim();
-  }
-}
-
-function findApiServerProblem(server: string): string | undefined {
-  try {
-    parseApiServer(server);
-    return undefined;
-  } catch (error) {
-    if (!isKlosetError(error)) throw error;
-    return 'is not the URL of an API server. Write https://host:port.';
   }
 }
 

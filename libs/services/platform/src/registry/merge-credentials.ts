@@ -1,8 +1,9 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { normalizePem } from '@etcd-kloset/errors';
-import { type ClusterDefinition } from '../config/cluster-definition.ts';
+import { type ClusterDefinition, hasTunnel } from '../config/cluster-definition.ts';
 import { CREDENTIAL_FIELDS, type CredentialField, type Credentials } from '../config/credentials-schema.ts';
-import { type ClusterRequest } from '../config/definition-schema.ts';
+import { type ClusterRequest, tunnelKeySchema } from '../config/definition-schema.ts';
 import { type Finding } from '../config/problems/validation-messages.ts';
 import { PlatformError } from '../errors.ts';
 import { invalidDefinitionError } from './parse-definition.ts';
@@ -14,9 +15,7 @@ export interface PreviousCredentials {
   readonly decrypt: () => Credentials | Promise<Credentials>;
 }
 
-const SECRET_FIELDS: readonly CredentialField[] = ['key', 'password', 'apiServerToken'];
-const CA_FIELDS = ['ca', 'apiServerCa'] as const;
-const API_SERVER_FIELDS: readonly CredentialField[] = ['apiServerCa', 'apiServerToken'];
+const SECRET_FIELDS: readonly CredentialField[] = ['key', 'password'];
 
 /**
  * Combines the credentials of a request with the stored ones that it omits. A stored secret is never used for
@@ -31,18 +30,30 @@ export async function mergeCredentials(
   previous?: PreviousCredentials,
 ): Promise<{ definition: ClusterDefinition; credentials: Credentials }> {
   const filePathsByCredential = getCredentialFilePaths(requested);
-  const reusedStoredFields = (previous?.definition.storedSecrets?.credentials?.fields ?? []).filter(
+  if (
+    requested.portForward !== undefined &&
+    !isDeepStrictEqual(requested.portForward, previous?.definition.portForward)
+  )
+    throw invalidDefinitionError([
+      {
+        path: ['portForward'],
+        message: 'cannot be set. Let the cluster join, which needs no open port either.',
+      },
+    ]);
+  const reusedStoredFields = CREDENTIAL_FIELDS.filter(
     (field) =>
+      previous?.definition.storedSecrets?.credentials?.fields.includes(field) === true &&
       givenCredentials[field] === undefined &&
       filePathsByCredential[field] === undefined &&
       (field !== 'password' || requested.auth !== undefined) &&
-      (!API_SERVER_FIELDS.includes(field) || requested.portForward !== undefined),
+      (field !== 'tunnelKey' || hasTunnel(requested)),
   );
   const storedCredentials = reusedStoredFields.length === 0 ? {} : await previous!.decrypt();
   const mergedCredentials: Partial<Record<CredentialField, string>> = {};
   for (const field of CREDENTIAL_FIELDS) {
     const value = reusedStoredFields.includes(field) ? storedCredentials[field] : givenCredentials[field];
-    if (typeof value === 'string') mergedCredentials[field] = normalizeCredential(field, value);
+    if (typeof value === 'string')
+      mergedCredentials[field] = field === 'password' || field === 'tunnelKey' ? value : normalizePem(value);
   }
   const usesTls = (mergedCredentials.ca ?? mergedCredentials.cert) !== undefined;
   const definition = { ...requested, tls: requested.tls ?? (usesTls ? DEFAULT_TLS : undefined) };
@@ -50,25 +61,16 @@ export async function mergeCredentials(
   const keptSecretFields = reusedStoredFields.filter((field) => SECRET_FIELDS.includes(field));
   const isSameDestination = (before: ClusterDefinition): boolean =>
     serializeCredentialDestination(before) === serializeCredentialDestination(definition) &&
-    CA_FIELDS.every(
-      (field) =>
-        (storedCredentials[field] && normalizePem(storedCredentials[field])) === mergedCredentials[field],
-    );
+    (storedCredentials.ca && normalizePem(storedCredentials.ca)) === mergedCredentials.ca;
   if (keptSecretFields.length > 0 && !isSameDestination(previous!.definition))
     throw credentialsRequiredError(keptSecretFields);
 
   const findings = [
     ...findMissingOrConflictingCredentials(definition, mergedCredentials),
-    ...findApiServerCredentialProblems(definition, mergedCredentials),
     ...findPemProblems(mergedCredentials),
   ];
   if (findings.length > 0) throw invalidDefinitionError(findings);
   return { definition, credentials: mergedCredentials };
-}
-
-function normalizeCredential(field: CredentialField, value: string): string {
-  if (field === 'password') return value;
-  return field === 'apiServerToken' ? value.trim() : normalizePem(value);
 }
 
 /**
@@ -131,29 +133,15 @@ function findMissingOrConflictingCredentials(
     findings.push(
       buildCredentialFinding('password', 'is missing: auth.user needs a password, or auth.passwordFile.'),
     );
+  if (hasTunnel(definition) && !tunnelKeySchema.safeParse(credentials.tunnelKey).success)
+    findings.push({ path: ['join', 'hosts'], message: 'can be set only by a join job.' });
   return findings;
-}
-
-function findApiServerCredentialProblems(
-  { portForward }: ClusterDefinition,
-  credentials: Credentials,
-): Finding[] {
-  const { apiServerToken } = credentials;
-  if (portForward === undefined)
-    return API_SERVER_FIELDS.filter((field) => credentials[field] !== undefined).map((field) =>
-      buildCredentialFinding(field, 'is used only with portForward.'),
-    );
-  if (apiServerToken === undefined)
-    return [buildCredentialFinding('apiServerToken', 'is missing: portForward needs a token.')];
-  return /^[!-~]+$/.test(apiServerToken)
-    ? []
-    : [buildCredentialFinding('apiServerToken', 'is not a token, which is one word of ASCII characters.')];
 }
 
 function findPemProblems(credentials: Credentials): Finding[] {
   const { cert, key } = credentials;
   const findings: Finding[] = [];
-  for (const field of [...CA_FIELDS, 'cert'] as const) {
+  for (const field of ['ca', 'cert'] as const) {
     const pem = credentials[field];
     if (pem !== undefined && parseCertificate(pem) === undefined)
       findings.push(buildCredentialFinding(field, describeBadPem(pem, 'certificate')));
@@ -201,7 +189,7 @@ function credentialsRequiredError(fields: readonly CredentialField[]): PlatformE
   const settingPaths = fields.map((field) => `credentials.${field}`);
   return new PlatformError(
     'cluster.credentials-required',
-    'The endpoints, the port-forwarding, the user or the TLS settings changed, and stored credentials are not sent to a new destination.',
+    'The endpoints, the user or the TLS settings changed, and stored credentials are not sent to a new destination.',
     {
       advice: `Enter ${settingPaths.join(' and ')} again, or send null to remove the stored value.`,
       problems: settingPaths.map((path) => ({ path, message: 'must be entered again.' })),

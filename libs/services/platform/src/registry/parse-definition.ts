@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { EndpointFilter, parseApiServer, parseEndpoint } from '@etcd-kloset/etcd';
+import { EndpointFilter, parseEndpoint } from '@etcd-kloset/etcd';
 import * as z from 'zod';
 import {
   type ClusterDefinition,
@@ -81,20 +81,10 @@ function findRuleViolations(
 ): Finding[] {
   const findings: Finding[] = [];
   const allowedEndpointFilter = allowedEndpoints && new EndpointFilter(allowedEndpoints);
-  const contactedAddresses =
-    portForward === undefined
-      ? endpoints.map((endpoint, index) => ({ at: ['endpoints', index], address: parseEndpoint(endpoint) }))
-      : [{ at: ['portForward', 'server'], address: parseApiServer(portForward.server) }];
-  for (const { at, address } of contactedAddresses) {
-    if (allowedEndpointFilter?.allows(address) === false)
-      findings.push({ path: at, message: 'matches no pattern of allowedEndpoints.' });
-  }
-  const podEndpoints = portForward?.pods.map(({ endpoint }) => endpoint) ?? [];
-  for (const [index, endpoint] of podEndpoints.entries()) {
-    const at = ['portForward', 'pods', index, 'endpoint'];
-    if (!endpoints.includes(endpoint)) findings.push({ path: at, message: 'is not one of the endpoints.' });
-    else if (podEndpoints.indexOf(endpoint) < index)
-      findings.push({ path: at, message: 'already has a pod.' });
+  // With `portForward`, the patterns were those of the API server.
+  for (const [index, endpoint] of (portForward === undefined ? endpoints : []).entries()) {
+    if (allowedEndpointFilter?.allows(parseEndpoint(endpoint)) === false)
+      findings.push({ path: ['endpoints', index], message: 'matches no pattern of allowedEndpoints.' });
   }
   const fieldPathsAndFiles: [Finding['path'], string | undefined][] = [
     [['tls', 'caFile'], tls?.caFile],

@@ -2,11 +2,18 @@ import { realpath, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { type EtcdAuth, type EtcdConnection, type EtcdTls, parseEndpoint } from '@etcd-kloset/etcd';
 import { withoutLineEnding } from '@etcd-kloset/errors';
+import { type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { readPassphraseFile } from '@etcd-kloset/kloset';
-import { backsItselfUp, type ClusterDefinition } from '../config/cluster-definition.ts';
+import {
+  backsItselfUp,
+  type ClusterDefinition,
+  hasJoinedMajority,
+  hasTunnel,
+} from '../config/cluster-definition.ts';
 import { type Credentials } from '../config/credentials-schema.ts';
 import { isInsideFolder } from '../config/file-paths.ts';
 import { PlatformError } from '../errors.ts';
+import { buildTunnel } from './connect-to-relay.ts';
 import { type RegisteredCluster } from './registry-types.ts';
 
 /** The fields of a cluster that its connection depends on. */
@@ -17,6 +24,7 @@ type ConnectionFields = Pick<
   | 'onlyEndpoints'
   | 'allowedEndpoints'
   | 'portForward'
+  | 'join'
   | 'tls'
   | 'auth'
   | 'origin'
@@ -30,6 +38,8 @@ const REVISION_LIMIT = { keys: 50_000, bytes: 32_000_000 };
 interface ConnectionOptions {
   /** From `ClusterRegistry.readSecrets`. Required for a definition with stored credentials. */
   readonly credentials?: Credentials | undefined;
+  /** Finds the tunnels of the join jobs. Required for a cluster that has joined. */
+  readonly redis?: RedisHandle;
   /** Receives warnings about files, such as loose permissions. */
   readonly onWarning?: (sentence: string) => void;
   readonly environment?: Readonly<Record<string, string | undefined>>;
@@ -40,7 +50,8 @@ interface ConnectionOptions {
  * be in `secretsFolder`, or in its author's subfolder, so that registering a cluster cannot make a service
  * read any other file.
  *
- * @throws PlatformError `secret.unreadable`, `secret.outside-folder`; EtcdError `etcd.bad-endpoint`
+ * @throws PlatformError `secret.unreadable`, `secret.outside-folder`, `join.outdated`, `join.waiting`; EtcdError
+ *   `etcd.bad-endpoint`
  */
 export async function resolveConnection(
   definition: ConnectionFields,
@@ -54,10 +65,24 @@ export async function resolveConnection(
       `The cluster ${JSON.stringify(definition.name)} backs itself up, so the services cannot connect to it.`,
       { advice: 'Use the command line on one of its hosts, or add endpoints to its definition.' },
     );
+  if (portForward !== undefined)
+    throw new PlatformError(
+      'join.outdated',
+      `The cluster ${JSON.stringify(definition.name)} is defined with portForward, which the services do not support.`,
+      {
+        advice:
+          'Apply the manifest of the join job in that cluster, as docs/services/add-clusters.md describes.',
+      },
+    );
   endpoints.forEach(parseEndpoint);
   if (definition.storedSecrets?.credentials !== undefined && options.credentials === undefined)
     throw unreadableSecretError(definition.name, 'its stored credentials');
-  const { password: _, apiServerCa, apiServerToken, ...storedTlsPems } = options.credentials ?? {};
+  const { ca, cert, key, tunnelKey } = options.credentials ?? {};
+  if (hasTunnel(definition)) {
+    requireJoinedMajority(definition);
+    const tunnel = buildTunnel(options.redis!, definition.join!.id, definition.join!.hosts!, tunnelKey!);
+    return { endpoints, tunnel, revisionLimit: REVISION_LIMIT };
+  }
   const resolveSecretPath = async (file: string): Promise<string> =>
     origin === 'configuration' ? file : resolveFileInSecretsFolder(secretsFolder, file, definition);
   const loadTls = async (files: NonNullable<typeof tls>): Promise<EtcdTls> => {
@@ -65,7 +90,8 @@ export async function resolveConnection(
     // The client reads the files again for every connection, and a link can have been changed by then.
     return {
       ...(await resolveFiles()),
-      ...storedTlsPems,
+      ...(ca !== undefined && { ca }),
+      ...(cert !== undefined && { cert, key }),
       ...(origin !== 'configuration' && { verifyFiles: resolveFiles }),
     };
   };
@@ -73,11 +99,21 @@ export async function resolveConnection(
     endpoints,
     onlyEndpoints,
     allowedEndpoints,
-    portForward: portForward && { ...portForward, ca: apiServerCa, token: apiServerToken },
     revisionLimit: REVISION_LIMIT,
     tls: tls === undefined ? undefined : await loadTls(tls),
     auth: auth === undefined ? undefined : await resolveAuth(definition, auth, resolveSecretPath, options),
   };
+}
+
+function requireJoinedMajority(definition: ConnectionFields): void {
+  if (hasJoinedMajority(definition)) return;
+  const { name, endpoints, join } = definition;
+  const missing = endpoints.filter((each) => !join!.hosts!.some(({ endpoint }) => endpoint === each));
+  throw new PlatformError(
+    'join.waiting',
+    `The cluster ${JSON.stringify(name)} waits for the join jobs of ${missing.join(', ')}.`,
+    { advice: 'Check that the join job runs on every control-plane host.', retryable: true },
+  );
 }
 
 /**

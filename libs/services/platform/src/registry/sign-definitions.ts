@@ -25,7 +25,6 @@ export { buildSignedEnvelope } from './definition-envelope.ts';
 const reviewedFieldsSchema = z.object({
   store: z.string().optional(),
   endpoints: z.array(z.string()),
-  portForward: z.object({ server: z.string() }).optional(),
   tls: z
     .object({
       caFile: z.string().optional(),

@@ -35,7 +35,7 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
   let server: RedisServer;
   let place: RegistryFixture;
   let registry: ClusterRegistry;
-  let credentials: Required<Omit<Credentials, 'apiServerCa' | 'apiServerToken'>>;
+  let credentials: Required<Omit<Credentials, 'tunnelKey'>>;
   let otherCa: string;
   let otherKey: string;
   const attachments = [{ name: 'keys.yaml', content: Buffer.from('the CA key').toString('base64') }];
@@ -152,69 +152,14 @@ await describeWith(requireRedis(), 'stored credentials and attachments', (progra
     expect((await read()).credentials).toEqual(credentials);
   });
 
-  describe('with port-forwarding', () => {
-    const pod = { endpoint: ENDPOINT, namespace: 'kube-system', name: 'etcd-a' };
-    const portForward = { server: 'https://api.example.net:6443', pods: [pod] };
-    const forwarded = (more: Partial<ClusterRequest> = {}): ClusterRequest =>
-      request({
-        portForward,
-        credentials: { ...credentials, apiServerCa: otherCa, apiServerToken: 'token\n' },
-        ...more,
-      });
-
-    it('must be entered again when the route is added, changed or removed', async () => {
-      const added = forwarded({ credentials: { apiServerToken: 'token' } });
-      expect(await captureErrorCode(registry.save(added))).toBe('cluster.credentials-required');
-      await registry.save(forwarded());
-      await registry.save(forwarded({ credentials: undefined, objectiveSeconds: 600 }));
-      expect((await read()).credentials).toEqual({
-        ...credentials,
-        apiServerCa: otherCa,
-        apiServerToken: 'token',
-      });
-      const changes: Partial<ClusterRequest>[] = [
-        { portForward: { ...portForward, server: 'https://other.example.net:6443' }, credentials },
-        { portForward: { ...portForward, pods: [{ ...pod, name: 'etcd-b' }] }, credentials },
-        { credentials: { ...credentials, apiServerCa: credentials.ca } },
-        { portForward: undefined, credentials: undefined },
-      ];
-      for (const change of changes)
-        expect([change, await captureErrorCode(registry.save(forwarded(change)))]).toEqual([
-          change,
-          'cluster.credentials-required',
-        ]);
-      await registry.save(request({ credentials }));
-      expect((await read()).credentials).toEqual(credentials);
+  it('cannot get a route for port-forwarding, or the hosts of a join job without its key', async () => {
+    const portForward = { server: 'https://api.example.net:6443', pods: [] };
+    const join = { id: '0'.repeat(32), hosts: [{ endpoint: ENDPOINT, key: 'A'.repeat(43) }] };
+    await expect(registry.save(request({ portForward, credentials }))).rejects.toMatchObject({
+      problems: [{ path: 'portForward' }],
     });
-
-    it("apply allowedEndpoints to the API server's address, and not to the members'", async () => {
-      await registry.save(forwarded({ allowedEndpoints: ['api.example.net:6443'] }));
-      await expect(registry.save(forwarded({ allowedEndpoints: [ENDPOINT] }))).rejects.toMatchObject({
-        problems: [{ path: 'portForward.server', message: 'matches no pattern of allowedEndpoints.' }],
-      });
-    });
-
-    it('are refused with the field that is wrong', async () => {
-      const withServer = (server: string) => ({ portForward: { ...portForward, server } });
-      const withPods = (...pods: (typeof pod)[]) => ({ portForward: { ...portForward, pods } });
-      const mistakes: [Partial<ClusterRequest>, string][] = [
-        [withServer('http://api.example.net:6443'), 'portForward.server'],
-        [withServer('api.example.net:6443'), 'portForward.server'],
-        [withServer('https://api.example.net/api'), 'portForward.server'],
-        [withServer('https://user:password@api.example.net'), 'portForward.server'],
-        [withPods({ ...pod, endpoint: 'other.example.net:2379' }), 'portForward.pods[0].endpoint'],
-        [withPods(pod, pod), 'portForward.pods[1].endpoint'],
-        [withPods({ ...pod, name: '../secrets' }), 'portForward.pods[0].name'],
-        [{ credentials }, 'credentials.apiServerToken'],
-        [{ credentials: { ...credentials, apiServerToken: 'Bearer token' } }, 'credentials.apiServerToken'],
-        [
-          { credentials: { ...credentials, apiServerToken: 't', apiServerCa: 'x' } },
-          'credentials.apiServerCa',
-        ],
-        [{ portForward: undefined, credentials: { apiServerToken: 't' } }, 'credentials.apiServerToken'],
-      ];
-      for (const [mistake, path] of mistakes)
-        await expect(registry.save(forwarded(mistake))).rejects.toMatchObject({ problems: [{ path }] });
+    await expect(registry.save(request({ join }))).rejects.toMatchObject({
+      problems: [{ path: 'join.hosts' }],
     });
   });
 

@@ -8,6 +8,8 @@ export const accessSchema = z.object({
   revision: z.number().optional(),
   /** The UIDs of the Kubernetes objects that a revert has deleted. */
   deletedUids: z.array(z.string()).optional(),
+  /** The id of the etcd cluster that a recovery creates. */
+  recoveredEtcdCluster: z.string().optional(),
   /** The id of the etcd cluster that a recovery had created, and that `recover --undo` has discarded. */
   undoneEtcdCluster: z.string().optional(),
   /** The id that the entries of one command share, if it used the API. The first of them opened the session. */

@@ -28,6 +28,8 @@ export const GRPC = {
 export interface GrpcStatus {
   readonly code: number;
   readonly details: string;
+  /** The connection ended before the server had sent a status. */
+  readonly isConnectionLost?: true;
 }
 
 /** A minimal gRPC client for calls with one request message, following gRPC's doc/PROTOCOL-HTTP2.md. */
@@ -125,7 +127,8 @@ function inferStatus(
     responseStream.rstCode === NGHTTP2_CANCEL ||
     responseStream.rstCode === NGHTTP2_REFUSED_STREAM
   ) {
-    return { code: GRPC.UNAVAILABLE, details: connectionError?.message ?? 'the connection was lost' };
+    const details = connectionError?.message ?? 'the connection was lost';
+    return { code: GRPC.UNAVAILABLE, details, isConnectionLost: true };
   }
   return responseStream.rstCode === NGHTTP2_NO_ERROR
     ? { code: GRPC.INTERNAL, details: 'the response ended without a status' }

@@ -1,8 +1,8 @@
 import * as z from 'zod';
-import { clusterDefinitionSchema, endpointPatternSchema } from '../definition-schema.ts';
+import { clusterDefinitionSchema } from '../definition-schema.ts';
 import { deriveSettings } from './derived-settings.ts';
 import { buildDurationSchemas } from './policy-settings-schema.ts';
-import { booleanSchema, integerSchema, textSchema } from './scalars.ts';
+import { integerSchema, textSchema } from './scalars.ts';
 
 /** The fields of a definition that a join key sets under their usual names. */
 export const joinedFieldsSchema = clusterDefinitionSchema.pick({
@@ -17,18 +17,6 @@ const derivedSettings = deriveSettings(joinedFieldsSchema);
 /** What a join key decides about the clusters that join with it, and about the job that runs in them. */
 export const joinKeySettings = {
   store: z.string().meta({ description: 'The name of the store that the backups go to.' }),
-  allowedEndpoints: z
-    .array(endpointPatternSchema)
-    .min(1)
-    .max(200)
-    .meta({
-      description:
-        'The only addresses that the services connect to for these clusters: host names with `*`, IP addresses and CIDR ranges, each with an optional `:PORT`.',
-      examples: [['10.20.0.0/16:6443']],
-    }),
-  portForward: booleanSchema().prefault(false).meta({
-    description: 'Reaches etcd through the API server of each cluster, so that port 2379 can stay closed.',
-  }),
   maxClusters: integerSchema(1, 100_000).prefault(1000).meta({
     description: 'How many clusters may have joined with this key. Retired clusters do not count.',
   }),

@@ -1,0 +1,152 @@
+/* The two loops of `etcd-kloset join`: one keeps the tunnel open, and the other repeats the rounds. */
+import { setMaxListeners } from 'node:events';
+import { watch } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describeError, isKlosetError } from '@etcd-kloset/errors';
+import { exponentialDelayMs, MINUTE_MS, pollUntil } from '@etcd-kloset/timing';
+import { type Report } from '../output/report.ts';
+import { holdTunnel } from './hold-tunnel.ts';
+import { type KubeadmHost } from './inspect-kubeadm-host.ts';
+import { type JoinApi } from './join-api.ts';
+import { type RoundContext, runJoinRound } from './join-round.ts';
+
+interface JobOptions {
+  readonly inspectHost: () => Promise<KubeadmHost>;
+  readonly connectApi: (host: KubeadmHost, signal: AbortSignal) => JoinApi;
+  readonly hostFilesKey: string;
+  /** Is called after each successful round. */
+  readonly onJoined: () => Promise<void>;
+  readonly report: Pick<Report, 'note' | 'warn'>;
+  readonly signal: AbortSignal;
+}
+
+const ROUND_MS = 5 * MINUTE_MS;
+const LONGEST_ROUND_RETRY_MS = MINUTE_MS;
+/** A whole fleet connects again within this time after an outage of the API. */
+const LONGEST_TUNNEL_RETRY_MS = 30_000;
+/** A tunnel that has lasted this long has worked, even if a gateway has then cut it. */
+const STABLE_TUNNEL_MS = 3000;
+/** A change of the files starts the next round after at most this time. */
+const WAKE_MS = 1000;
+
+/** Runs until the signal is aborted, or until the host has another name or another key. */
+export async function runJoinJob(firstHost: KubeadmHost, options: JobOptions): Promise<void> {
+  const { inspectHost, hostFilesKey, report } = options;
+  const ended = new AbortController();
+  const signal = AbortSignal.any([options.signal, ended.signal]);
+  setMaxListeners(0, signal);
+  const api = options.connectApi(firstHost, signal);
+  const trust: RoundContext['trust'] = {};
+  const state = { host: firstHost, isConnected: false, isRoundDue: false };
+
+  const isTrusted = (publicKey: string): boolean => {
+    // The services may have a new key.
+    if (publicKey !== trust.servicesKey) state.isRoundDue = true;
+    return publicKey === trust.servicesKey;
+  };
+
+  const keepConnected = async (): Promise<never> => {
+    const log = createStateLog(report);
+    for (let failures = 0; ;) {
+      let openedAt = Infinity;
+      const retryAfterMs = await holdTunnel({
+        api,
+        getMember: () => ({ ...state.host.member, hostKey: firstHost.hostKey, isTrusted }),
+        onOpen: () => {
+          [openedAt, state.isConnected] = [performance.now(), true];
+          log.succeed('Connected to the API.');
+        },
+        onConnectionError: (error) => report.warn(describeError(error)),
+        signal,
+      }).then(
+        () => 0,
+        (error: unknown) => log.fail(error, signal),
+      );
+      state.isConnected = false;
+      failures = performance.now() - openedAt > STABLE_TUNNEL_MS ? 1 : failures + 1;
+      const pauseMs = Math.random() * exponentialDelayMs(1000, LONGEST_TUNNEL_RETRY_MS, failures);
+      await sleep(retryAfterMs + pauseMs, undefined, { signal });
+    }
+  };
+
+  const repeatRounds = async (): Promise<void> => {
+    const log = createStateLog(report);
+    for (let failures = 0; ;) {
+      await pollUntil(() => state.isConnected, { signal });
+      state.isRoundDue = false;
+      // The watch begins anew in each round, because a recovery replaces the folders.
+      const watchers = watchFolders(state.host.watchedFolders, () => (state.isRoundDue = true));
+      try {
+        let pauseMs = ROUND_MS;
+        try {
+          const host = await inspectHost();
+          if (host.hostKey.publicKey !== firstHost.hostKey.publicKey) return;
+          state.host = host;
+          await runJoinRound(host, {
+            api,
+            hostFilesKey,
+            trust,
+            signal,
+            note: report.note,
+            warn: report.warn,
+          });
+          await options.onJoined();
+          log.succeed(`The cluster ${host.cluster} is up to date.`);
+          failures = 0;
+        } catch (error) {
+          await sleep(log.fail(error, signal), undefined, { signal });
+          pauseMs = exponentialDelayMs(2000, LONGEST_ROUND_RETRY_MS, ++failures) * (1 - Math.random() / 2);
+        }
+        await sleep(WAKE_MS, undefined, { signal });
+        const wait = { intervalMs: WAKE_MS, timeoutMs: pauseMs, onTimeout: () => undefined, signal };
+        await pollUntil(() => state.isRoundDue, wait);
+      } finally {
+        for (const watcher of watchers) watcher.close();
+      }
+    }
+  };
+
+  const loops = [keepConnected(), repeatRounds()];
+  try {
+    await Promise.race(loops);
+  } finally {
+    ended.abort();
+    await Promise.allSettled(loops);
+  }
+}
+
+/** If a folder cannot be watched, the next regular round finds its changes. */
+function watchFolders(folders: readonly string[], onChange: () => void): ReturnType<typeof watch>[] {
+  return folders.flatMap((folder) => {
+    try {
+      return watch(folder, onChange).on('error', () => undefined);
+    } catch {
+      return [];
+    }
+  });
+}
+
+/** Prints the outcome of a repeated step only when it changes. */
+export function createStateLog(report: JobOptions['report']): {
+  succeed(sentence: string): void;
+  /** @returns how long the API has asked to wait. @throws the error if it is a bug, or the reason of the signal */
+  fail(error: unknown, signal: AbortSignal): number;
+} {
+  let lastText = '';
+  const print = (write: (text: string) => void, text: string): void => {
+    if (text !== lastText) write(text);
+    lastText = text;
+  };
+  return {
+    succeed: (sentence) => print(report.note, sentence),
+    fail(error, signal) {
+      signal.throwIfAborted();
+      if (!isKlosetError(error)) throw error;
+      print(
+        report.warn,
+        [describeError(error), ...(error.advice === undefined ? [] : [error.advice])].join('\n'),
+      );
+      return Number(error.context['retryAfterMs'] ?? 0);
+    },
+  };
+}
