@@ -1,66 +1,86 @@
 /*
- * The join job is a DaemonSet, because its pod starts as soon as the manifest is applied, a control-plane host is added, or
- * a cluster is recovered. With a CronJob, all endpoints in a definition could be gone before the next run.
+ * The join job is a DaemonSet, because each control-plane host offers its own member, also a host that is added later. A
+ * running pod needs nothing from the API server: it has no token, no liveness probe, and no taint that evicts it.
  */
+import { hash } from 'node:crypto';
 import { type JsonObject, toYaml } from '@etcd-kloset/kubernetes';
 import { type JoinKeyConfig } from '@etcd-kloset/platform';
+import { buildHostMounts } from './join-host-mounts.ts';
 
 interface ManifestOptions {
   readonly joinKey: JoinKeyConfig;
   readonly token: string;
   readonly apiUrl: string;
+  /** The store's public key in Base64. The job encrypts the host files for no other key. */
+  readonly hostFilesKey: string;
   readonly cluster: string | undefined;
 }
 
 const NAME = 'etcd-kloset-join';
 const NAME_CONFIG_MAP = 'etcd-kloset-cluster';
+const READY_FILE = '/tmp/joined';
 const labels = { 'app.kubernetes.io/name': NAME };
 const metadata = { name: NAME, namespace: 'kube-system', labels };
 
-/** Only the shell stays in memory between rounds. An upgrade or a renewal of the certificates starts the next round at once. */
-const ROUNDS = `trap 'exit 0' TERM
+/**
+ * Starts the job again when the ConfigMap gets another name, which the kubelet would not do for a variable. A job that has
+ * exited, as for the default name, is started again after a minute. A ConfigMap that disappears does not rename the cluster.
+ */
+const SUPERVISOR = `trap 'kill $job 2>/dev/null; wait $job; exit 0' TERM
+read_name() { cat /cluster/name 2>/dev/null || echo "$name"; }
 while :; do
-  touch /tmp/round
-  ETCD_KLOSET_CLUSTER=$(cat /cluster/name 2>/dev/null) etcd-kloset join --host-root /host &
-  if wait $!; then touch /tmp/joined; pauses=30; else pauses=6; fi
-  while [ $pauses -gt 0 ]; do
-    sleep 10 & wait
-    pauses=$((pauses - 1))
-    [ -z "$(find /host/etc/kubernetes/manifests/ /host/etc/kubernetes/pki/ -newer /tmp/round 2>/dev/null)" ] || break
+  rm -f ${READY_FILE}
+  name=$(read_name)
+  ETCD_KLOSET_CLUSTER=$name etcd-kloset join --host-root /host &
+  job=$!
+  pauses=12
+  while [ $pauses -gt 0 ] && [ "$(read_name)" = "$name" ]; do
+    sleep 5 & wait $!
+    kill -0 $job 2>/dev/null || { rm -f ${READY_FILE}; pauses=$((pauses - 1)); }
   done
+  kill $job 2>/dev/null
+  wait $job
 done
 `;
 
-export function buildJoinManifest({ joinKey, token, apiUrl, cluster }: ManifestOptions): string {
+export function buildJoinManifest(options: ManifestOptions): string {
+  const { joinKey, token, cluster } = options;
   const nameConfigMap = {
     apiVersion: 'v1',
     kind: 'ConfigMap',
     metadata: { ...metadata, name: NAME_CONFIG_MAP },
     data: { name: cluster },
   };
-  const secret = {
-    apiVersion: 'v1',
-    kind: 'Secret',
-    metadata,
-    stringData: { key: token, ...(joinKey.ca !== undefined && { 'ca.crt': joinKey.ca }) },
-  };
+  const stringData = { key: token, ...(joinKey.ca !== undefined && { 'ca.crt': joinKey.ca }) };
+  const secret = { apiVersion: 'v1', kind: 'Secret', metadata, stringData };
+  // Another key or CA replaces the pods, so that `kubectl rollout status` tells whether they work.
+  const annotations = { 'checksum/secret': hash('sha256', JSON.stringify(stringData)).slice(0, 16) };
   const daemonSet = {
     apiVersion: 'apps/v1',
     kind: 'DaemonSet',
     metadata,
     spec: {
       selector: { matchLabels: labels },
-      template: { metadata: { labels }, spec: buildPodSpec(joinKey, apiUrl) },
+      // The first pod may not be ready before a majority has joined, so a rollout of one pod at a time would never end.
+      updateStrategy: { rollingUpdate: { maxUnavailable: '100%' } },
+      template: { metadata: { labels, annotations }, spec: buildPodSpec(options) },
     },
   };
-  // The name comes first, so that no round runs without it.
+  // The name comes first, so that no job starts without it.
   return [...(cluster === undefined ? [] : [nameConfigMap]), secret, daemonSet]
     .map((object) => `---\n${toYaml(object as JsonObject)}`)
     .join('');
 }
 
-function buildPodSpec({ image, ca, hostFolders }: JoinKeyConfig, apiUrl: string): JsonObject {
-  const folders = [...new Set(['/etc', '/var/lib/kubelet', ...hostFolders])];
+function buildPodSpec(options: ManifestOptions): JsonObject {
+  const { image, imagePullSecrets, hostFolders } = options.joinKey;
+  const { volumes, jobMounts, preparationMounts } = buildHostMounts(hostFolders);
+  const restrictions = {
+    allowPrivilegeEscalation: false,
+    readOnlyRootFilesystem: true,
+    capabilities: { drop: ['ALL'] },
+  };
+  const resources = { requests: { cpu: '5m', memory: '80Mi' }, limits: { memory: '256Mi' } };
   return {
     nodeSelector: { 'node-role.kubernetes.io/control-plane': '' },
     tolerations: [{ operator: 'Exists' }],
@@ -70,55 +90,60 @@ function buildPodSpec({ image, ca, hostFolders }: JoinKeyConfig, apiUrl: string)
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     securityContext: { seccompProfile: { type: 'RuntimeDefault' } },
+    ...(imagePullSecrets.length > 0 && { imagePullSecrets: imagePullSecrets.map((name) => ({ name })) }),
+    initContainers: [
+      {
+        name: 'create-mount-points',
+        image: image!,
+        command: ['true'],
+        // The kubelet keeps these folders closed to other users than root.
+        securityContext: { ...restrictions, runAsUser: 65532, runAsGroup: 65532 },
+        resources,
+        volumeMounts: preparationMounts,
+      },
+    ],
     containers: [
       {
         name: 'join',
         image: image!,
         command: ['/bin/sh', '-c'],
-        args: [ROUNDS],
-        env: [
-          { name: 'ETCD_KLOSET_API', value: apiUrl },
-          { name: 'ETCD_KLOSET_API_KEY_FILE', value: '/join/key' },
-          ...(ca === undefined ? [] : [{ name: 'SSL_CERT_FILE', value: '/join/ca.crt' }]),
-        ],
+        args: [SUPERVISOR],
+        env: listVariables(options),
         // The pod is ready once a round has succeeded, so `kubectl rollout status` tells whether the cluster has joined.
-        startupProbe: {
-          exec: { command: ['test', '-e', '/tmp/joined'] },
-          periodSeconds: 5,
+        readinessProbe: {
+          exec: { command: ['test', '-e', READY_FILE] },
+          periodSeconds: 10,
           timeoutSeconds: 5,
-          failureThreshold: 720,
         },
         // Root owns the host's files, so it can read them without any capability.
-        securityContext: {
-          runAsUser: 0,
-          allowPrivilegeEscalation: false,
-          readOnlyRootFilesystem: true,
-          capabilities: { drop: ['ALL'] },
-        },
-        resources: { requests: { cpu: '5m', memory: '32Mi' }, limits: { memory: '256Mi' } },
+        securityContext: { ...restrictions, runAsUser: 0 },
+        resources,
         volumeMounts: [
           { name: 'tmp', mountPath: '/tmp' },
           { name: 'join', mountPath: '/join', readOnly: true },
           { name: 'cluster', mountPath: '/cluster', readOnly: true },
-          ...folders.map((folder, index) => ({
-            name: `host-${index}`,
-            mountPath: `/host${folder}`,
-            readOnly: true,
-          })),
-          // An empty folder hides the volumes of the node's pods, which a read-only mount of their parent would leave writable.
-          ...['pods', 'plugins'].map((folder) => ({
-            name: 'empty',
-            mountPath: `/host/var/lib/kubelet/${folder}`,
-            readOnly: true,
-          })),
+          ...jobMounts,
         ],
       },
     ],
     volumes: [
-      ...['tmp', 'empty'].map((name) => ({ name, emptyDir: { sizeLimit: '64Mi' } })),
+      { name: 'tmp', emptyDir: { sizeLimit: '64Mi' } },
       { name: 'join', secret: { secretName: NAME, defaultMode: 0o400 } },
       { name: 'cluster', configMap: { name: NAME_CONFIG_MAP, optional: true } },
-      ...folders.map((path, index) => ({ name: `host-${index}`, hostPath: { path, type: 'Directory' } })),
+      ...volumes,
     ],
   };
+}
+
+function listVariables({ joinKey: { env, ca }, apiUrl, hostFilesKey }: ManifestOptions): JsonObject[] {
+  const variables = {
+    ...env,
+    ETCD_KLOSET_API: apiUrl,
+    ETCD_KLOSET_API_KEY_FILE: '/join/key',
+    ETCD_KLOSET_HOST_FILES_KEY: hostFilesKey,
+    ETCD_KLOSET_READY_FILE: READY_FILE,
+    ...(ca !== undefined && { SSL_CERT_FILE: '/join/ca.crt' }),
+  };
+  // Kubernetes expands `$(NAME)` and `$$`, which a proxy's password may contain.
+  return Object.entries(variables).map(([name, value]) => ({ name, value: value.replaceAll('$', '$$$$') }));
 }

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { BOOT, type Boot } from '@etcd-kloset/platform';
 import { Controller, Inject } from '@nestjs/common';
 import { type InputOf } from '../contract/route.ts';
@@ -12,12 +13,14 @@ export class JoinController {
   @Inject(JoinService) private readonly join!: JoinService;
 
   @Operation(routes.readJoinManifest)
-  readManifest(
+  async readManifest(
     @Input() { query }: InputOf<typeof routes.readJoinManifest>,
     @Joiner() { joinKey, token }: JoinCaller,
-  ): Answer<string> {
+  ): Promise<Answer<string>> {
     const apiUrl = this.boot.config.api.publicUrl!;
-    return okResponse(buildJoinManifest({ joinKey, token, apiUrl, cluster: query.cluster }), {
+    const { ring } = await this.boot.stores.open(joinKey.store, 'backup');
+    const hostFilesKey = hash('sha256', ring.dataPublicKey(ring.epoch), 'base64');
+    return okResponse(buildJoinManifest({ joinKey, token, apiUrl, hostFilesKey, cluster: query.cluster }), {
       'Content-Type': 'application/yaml',
     });
   }

@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import { probeForBackup } from '@etcd-kloset/backup';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { type RedisHandle } from '@etcd-kloset/jobs/internal';
@@ -140,9 +140,16 @@ export class JoinService {
     { hostFilesKey }: JoinCheck,
   ): Promise<JoinCheckResult['encryptionKey']> {
     const { ring } = await this.boot.stores.open(store, 'backup');
-    for (let { epoch } = ring; epoch > 0; epoch--)
-      if (Buffer.from(ring.dataPublicKey(epoch)).toString('base64') === hostFilesKey)
-        return { store: ring.store, clusterId: ring.getClusterId(name), epoch };
+    for (let { epoch } = ring; epoch > 0; epoch--) {
+      const key = Buffer.from(ring.dataPublicKey(epoch));
+      if (hash('sha256', key, 'base64') === hostFilesKey)
+        return {
+          store: ring.store,
+          clusterId: ring.getClusterId(name),
+          epoch,
+          publicKey: key.toString('base64'),
+        };
+    }
     return undefined;
   }
 

@@ -14,7 +14,11 @@ export const joinOptions = {
     about: 'a file that contains the join key (default: the key in $ETCD_KLOSET_API_KEY)',
   },
   hostFilesKey: asRequired(
-    valueOption('KEY', "the store's public key for the host files, from the manifest", parseHostFilesKey),
+    valueOption(
+      'KEY',
+      "fingerprint of the store's key for the host files, from the manifest",
+      parseHostFilesKey,
+    ),
   ),
   readyFile: valueOption('FILE', 'a file to create once the host has joined'),
   quiet: outputOptions.quiet,
@@ -43,7 +47,7 @@ run it as a systemd unit on each of those hosts.`,
 function parseHostFilesKey(text: string): string {
   if (/^[A-Za-z0-9+/]{43}=$/.test(text)) return text;
   throw new UsageError(
-    'This is not a public key of a store.',
+    'This is not the fingerprint of a key.',
     'Copy ETCD_KLOSET_HOST_FILES_KEY from the manifest of the join job.',
   );
 }

@@ -7,11 +7,11 @@ import { CliError } from '../cli-error.ts';
 import { type KubeadmHost, readMembership } from './inspect-kubeadm-host.ts';
 import { type JoinApi } from './join-api.ts';
 
-type EncryptionKey = components['schemas']['JoinCheckResult']['encryptionKey'];
+type EncryptionKey = NonNullable<components['schemas']['JoinCheckResult']['encryptionKey']>;
 
 export interface RoundContext {
   readonly api: JoinApi;
-  /** The only key for which host files are encrypted. The API cannot change it. */
+  /** The fingerprint of the only key for which host files are encrypted. The API cannot change it. */
   readonly hostFilesKey: string;
   /** The public key of the services. Each answer of the API updates it. */
   readonly trust: { servicesKey?: string | undefined };
@@ -29,25 +29,28 @@ export async function runJoinRound(host: KubeadmHost, context: RoundContext): Pr
   // Without a quorum, the job must still learn the services' key, so that they can store this member's data.
   const etcd = await settle(readMembership(host, signal));
   const digest = await settle(computeDigest(host, hostFilesKey));
-  const report = { hostFilesKey, digest: digest.value };
+  let filesError = digest.error;
   for (let count = 1; count <= MAX_CHECKS; count++) {
     const { servicesKey } = trust;
+    const report = { hostFilesKey, digest: filesError === undefined ? digest.value : undefined };
     const answer = await api.check({ ...report, servicesKey, etcd: etcd.value });
     trust.servicesKey = answer.servicesKey;
     if (etcd.error !== undefined) throw etcd.error;
+    const key = isPinnedKey(answer.encryptionKey, hostFilesKey) ? answer.encryptionKey : undefined;
+    if (key === undefined) filesError ??= unknownKeyError();
     if (!answer.needsUpdate) {
       // The API tests the tunnel only once the job knows the key.
       if (answer.servicesKey !== servicesKey) continue;
-      const filesError = digest.error ?? (answer.encryptionKey ? undefined : unknownKeyError());
       if (answer.obstacle) throw incompleteError('the services cannot back it up', answer.obstacle);
       if (filesError) throw incompleteError('its host files cannot be sent', filesError);
       return;
     }
     const hostFiles =
-      digest.value === undefined || answer.encryptionKey === undefined
-        ? undefined
-        : await encryptHostFiles(host, answer.encryptionKey, context);
-    const updated = await settle(api.update({ ...report, etcd: etcd.value, hostFiles }));
+      filesError === undefined ? await settle(encryptHostFiles(host, key!, context)) : undefined;
+    filesError ??= hostFiles?.error;
+    // A snapshot without the host files is better than none, so the next check asks for an update without them.
+    if (filesError !== undefined && report.digest !== undefined) continue;
+    const updated = await settle(api.update({ ...report, etcd: etcd.value, hostFiles: hostFiles?.value }));
     if (updated.error === undefined) {
       trust.servicesKey = updated.value.servicesKey;
       note(`The cluster ${host.cluster} ${updated.value.isNew ? 'has joined' : 'was updated'}.`);
@@ -56,12 +59,25 @@ export async function runJoinRound(host: KubeadmHost, context: RoundContext): Pr
   throw new CliError('join.conflict', 'Other hosts keep changing the definition of the cluster.');
 }
 
-/** It encrypts the files too, because a round must know before its check whether they fit. */
+function isPinnedKey(key: EncryptionKey | undefined, hostFilesKey: string): boolean {
+  return key !== undefined && hash('sha256', Buffer.from(key.publicKey, 'base64'), 'base64') === hostFilesKey;
+}
+
+/** It encrypts nothing, so it needs no key. */
 async function computeDigest({ root }: KubeadmHost, hostFilesKey: string): Promise<string> {
-  const { fingerprint, encrypt } = await collect(root, hostFilesKey, PLACEHOLDER_KEY);
+  const { fingerprint } = await collect(root, { store: '', clusterId: '', epoch: 0, publicKey: '' });
+  return hash('sha256', hostFilesKey + fingerprint).slice(0, 32);
+}
+
+async function encryptHostFiles(
+  { root }: KubeadmHost,
+  key: EncryptionKey,
+  { warn }: RoundContext,
+): Promise<EncryptedHostFiles> {
+  const { warnings, encrypt } = await collect(root, key);
+  warnings.forEach(warn);
   const encrypted = encrypt();
-  if (JSON.stringify(encrypted).length <= MAX_JOINED_HOST_FILES_BYTES)
-    return hash('sha256', hostFilesKey + fingerprint).slice(0, 32);
+  if (JSON.stringify(encrypted).length <= MAX_JOINED_HOST_FILES_BYTES) return encrypted;
   const largestFiles = encrypted.files.toSorted((a, b) => b.base64.length - a.base64.length).slice(0, 3);
   throw badAttachmentError(
     `they need more than ${formatBytes(MAX_JOINED_HOST_FILES_BYTES)}; the largest are ${largestFiles.map(({ name }) => `/${name}`).join(', ')}`,
@@ -69,22 +85,9 @@ async function computeDigest({ root }: KubeadmHost, hostFilesKey: string): Promi
   );
 }
 
-const PLACEHOLDER_KEY = { store: '0'.repeat(32), clusterId: '0'.repeat(32), epoch: 1 };
-
-async function encryptHostFiles(
-  { root }: KubeadmHost,
-  key: NonNullable<EncryptionKey>,
-  { hostFilesKey, warn }: RoundContext,
-): Promise<EncryptedHostFiles> {
-  const { warnings, encrypt } = await collect(root, hostFilesKey, key);
-  warnings.forEach(warn);
-  return encrypt();
-}
-
 function collect(
   root: string,
-  publicKey: string,
-  { store, clusterId, epoch }: NonNullable<EncryptionKey>,
+  { store, clusterId, epoch, publicKey }: EncryptionKey,
 ): ReturnType<typeof collectHostFiles> {
   const key = { store, epoch, dataPublicKey: () => Buffer.from(publicKey, 'base64') };
   return collectHostFiles('kubeadm', root, key, clusterId);

@@ -6407,7 +6407,7 @@ export interface components {
       etcd?: components['schemas']['JoinMembership'];
       /**
        * Format: base64
-       * @description The key that the manifest pins.
+       * @description The SHA-256 of the store's public key, which the manifest pins.
        */
       hostFilesKey: string;
       /** @description The public key of the job's host. */
@@ -6423,10 +6423,12 @@ export interface components {
       servicesKey?: string;
     };
     JoinCheckResult: {
-      /** @description Describes `hostFilesKey`. It is omitted if that is not a key of the cluster's store. */
+      /** @description The key that `hostFilesKey` pins. It is omitted if the cluster's store has no such key. */
       encryptionKey?: {
         clusterId: string;
         epoch: number;
+        /** Format: base64 */
+        publicKey: string;
         store: string;
       };
       /** @description Whether the definition lacks this host, its members, or the files that it supplies. */
@@ -6454,7 +6456,7 @@ export interface components {
       /** @description Changes with the host files and with their key. It is omitted if the host cannot send its files. */
       digest?: string;
       etcd: components['schemas']['JoinMembership'];
-      /** @description Encrypted with `hostFilesKey`. If they are omitted, the stored files are kept. */
+      /** @description Encrypted with `encryptionKey`. If they are omitted, the stored files are kept. */
       hostFiles?: {
         clusterId: string;
         files: {
@@ -6469,7 +6471,7 @@ export interface components {
       };
       /**
        * Format: base64
-       * @description The key that the manifest pins.
+       * @description The SHA-256 of the store's public key, which the manifest pins.
        */
       hostFilesKey: string;
       /** @description The public key of the job's host. */

@@ -11,7 +11,9 @@ export async function readJoinVariables(apiUrl: string, joinKey: string): Promis
   const response = await fetch(`${apiUrl}/v1/join/manifest`, {
     headers: { authorization: `Bearer ${joinKey}` },
   });
-  const [, key] = /ETCD_KLOSET_HOST_FILES_KEY\W+value: ["']?([\w+/]{43}=)/.exec(await response.text())!;
+  const manifest = await response.text();
+  if (!response.ok) throw new Error(manifest);
+  const [, key] = /ETCD_KLOSET_HOST_FILES_KEY\W+value: ["']?([\w+/]{43}=)/.exec(manifest)!;
   return { ETCD_KLOSET_API: apiUrl, ETCD_KLOSET_API_KEY: joinKey, ETCD_KLOSET_HOST_FILES_KEY: key };
 }
 

@@ -39,7 +39,10 @@ const checkSchema = z
     secret,
     hostKey,
     process: jobProcess,
-    hostFilesKey: z.base64().max(100).meta({ description: 'The key that the manifest pins.' }),
+    hostFilesKey: z
+      .base64()
+      .max(100)
+      .meta({ description: "The SHA-256 of the store's public key, which the manifest pins." }),
     servicesKey: tunnelKeySchema.optional().meta({ description: 'The key that the job trusts now.' }),
     digest: z.string().min(1).max(64).optional().meta({
       description:
@@ -54,7 +57,7 @@ const updateSchema = checkSchema
   .extend({
     etcd: membershipSchema,
     hostFiles: encryptedHostFilesSchema.optional().meta({
-      description: 'Encrypted with `hostFilesKey`. If they are omitted, the stored files are kept.',
+      description: 'Encrypted with `encryptionKey`. If they are omitted, the stored files are kept.',
     }),
   })
   .meta({ id: 'JoinUpdate' });
@@ -68,9 +71,13 @@ const checkResultSchema = z
     servicesKey: tunnelKeySchema
       .optional()
       .meta({ description: 'The only key that may read through the tunnel.' }),
-    encryptionKey: z.object({ store: z.string(), clusterId: z.string(), epoch: z.int() }).optional().meta({
-      description: "Describes `hostFilesKey`. It is omitted if that is not a key of the cluster's store.",
-    }),
+    encryptionKey: z
+      .object({ store: z.string(), clusterId: z.string(), epoch: z.int(), publicKey: z.base64() })
+      .optional()
+      .meta({
+        description:
+          "The key that `hostFilesKey` pins. It is omitted if the cluster's store has no such key.",
+      }),
     obstacle: failure.optional().meta({ description: 'Why the services cannot back up the cluster.' }),
   })
   .meta({ id: 'JoinCheckResult' });
