@@ -1,6 +1,7 @@
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
   backsItselfUp,
+  hasTunnel,
   resolveAttachments,
   resolveConnection,
   listScheduleWarnings,
@@ -25,7 +26,9 @@ export async function findDefinitionWarnings(
   // A stored password is not checked again, because stored credentials were checked when they were saved.
   const passwordFileAuth = cluster.auth?.passwordFile === undefined ? undefined : cluster.auth;
   try {
-    await resolveConnection({ ...cluster, auth: passwordFileAuth }, secretsFolder, { credentials: {} });
+    // A tunnel needs no file.
+    if (!hasTunnel(cluster))
+      await resolveConnection({ ...cluster, auth: passwordFileAuth }, secretsFolder, { credentials: {} });
     await resolveAttachments(cluster, secretsFolder);
   } catch (error) {
     if (!isKlosetError(error)) throw error;

@@ -88,6 +88,9 @@ export class JoinOwnershipService {
       await this.#endTakeoverWait(cluster.name);
       if (connectedHosts.some(({ endpoint }) => endpoint === newHost.endpoint))
         throw otherEtcdError(cluster.name, `has a connected host at ${newHost.endpoint}`);
+      // The hosts of a cluster start together, so the first one may have joined since this host's check.
+      if (update.servicesKey !== cluster.join!.servicesKey)
+        throw new ApiError('cluster.conflict', 'This join job does not know the key of the services yet.');
       const states = [before, await readState([newHost]), await readState(connectedHosts)];
       if (!isOneHistory(states)) throw otherEtcdError(cluster.name, 'still answers');
       return hosts;

@@ -50,7 +50,14 @@ export async function runJoinRound(host: KubeadmHost, context: RoundContext): Pr
     filesError ??= hostFiles?.error;
     // A snapshot without the host files is better than none, so the next check asks for an update without them.
     if (filesError !== undefined && report.digest !== undefined) continue;
-    const updated = await settle(api.update({ ...report, etcd: etcd.value, hostFiles: hostFiles?.value }));
+    const updated = await settle(
+      api.update({
+        ...report,
+        servicesKey: answer.servicesKey,
+        etcd: etcd.value,
+        hostFiles: hostFiles?.value,
+      }),
+    );
     if (updated.error === undefined) {
       trust.servicesKey = updated.value.servicesKey;
       note(`The cluster ${host.cluster} ${updated.value.isNew ? 'has joined' : 'was updated'}.`);
