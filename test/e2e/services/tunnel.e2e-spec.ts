@@ -158,9 +158,7 @@ await describeWith(requireRedis(), 'a joined cluster behind a gateway', (redisSe
   });
 
   it('refuses another machine at the address of a connected host, and admits it once that host is gone', async () => {
-    const replacement = createHost('replacement', etcd, 2);
-    replacement.write('/etc/machine-id', 'another machine');
-    const job = new JoinJob(replacement, variables);
+    const job = new JoinJob(createHost('replacement', etcd, 2), variables);
     await job.waitForLog('has a connected host at');
     await jobs[2]!.stop();
     await job.completeRound();

@@ -93,7 +93,9 @@ export function createApiClient({ url, key, caFile, idleMs = IDLE_MS, advice }: 
       try {
         const request = { headers: { ...headers, ...commonHeaders }, caFile, signal, onOpen };
         const refusal = await openWebSocket(toUrl(path), request);
-        if (refusal !== undefined) throw await readRefusal(refusal).finally(() => refusal.socket.destroy());
+        if (refusal === undefined) return;
+        const { socket } = refusal;
+        throw await readRefusal(refusal).finally(() => socket.destroy());
       } catch (error) {
         signal.throwIfAborted();
         throw toConnectionError(url, error, advice);

@@ -142,10 +142,7 @@ export function createStateLog(report: JobOptions['report']): {
     fail(error, signal) {
       signal.throwIfAborted();
       if (!isKlosetError(error)) throw error;
-      print(
-        report.warn,
-        [describeError(error), ...(error.advice === undefined ? [] : [error.advice])].join('\n'),
-      );
+      print(report.warn, describeError(error));
       return Number(error.context['retryAfterMs'] ?? 0);
     },
   };

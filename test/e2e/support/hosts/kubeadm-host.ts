@@ -1,5 +1,5 @@
 /* The files of a kubeadm control-plane host whose etcd member is a real process of the test. */
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, hash } from 'node:crypto';
 import { mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type CertificateFiles, type EtcdCluster, type EtcdMember } from '@etcd-kloset/testing';
@@ -38,6 +38,7 @@ export class KubeadmHost {
       `--trusted-ca-file=${PKI}/etcd/ca.crt`,
     ]);
     this.setKubernetesVersion('v1.33.1');
+    this.write('/etc/machine-id', hash('md5', root));
     this.write(`${PKI}/ca.key`, CA_KEY_TEXT);
     this.write(`${PKI}/sa.key`, serviceAccountKey);
     this.write(`${PKI}/etcd/ca.crt`, readFileSync(etcd.certificates!.ca, 'utf8'));
