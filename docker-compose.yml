@@ -300,6 +300,7 @@ services:
 networks:
   # Published ports do not work on an internal network.
   front:
+  # The workers reach Redis here, and the API, which relays the clusters that have joined.
   queue: { internal: true }
   # These two have a route out, to your own clusters and stores.
   etcd:

@@ -131,6 +131,12 @@ await describeWith(readCompose(), 'docker-compose.yml', ({ services, configs, ne
     expect(Object.keys(networks).filter((name) => networks[name]!.internal)).toEqual(['queue']);
   });
 
+  it('lets the services that read etcd reach the relay, at the address from which the API reaches Redis', () => {
+    expect(Object.keys(services['redis']!.networks!)).toEqual(['queue']);
+    for (const name of ['api', 'snapshot-worker', 'follower'])
+      expect(services[name]!.networks).toHaveProperty('queue');
+  });
+
   it('has no anonymous volumes, which `down` would leave behind', () => {
     expect(all.filter(({ service }) => service.volumes?.some(({ source }) => source === undefined))).toEqual(
       [],
