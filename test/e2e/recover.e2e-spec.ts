@@ -269,7 +269,7 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     const left = 'node-2 and node-3 will not be in the new cluster. Stop etcd and the API server there first';
     const refused = await recover(one, snapshot, '--drop-other-members', '--yes');
     expect(refused.code).toBe(1);
-    expect(refused.stderr).toContain(left);
+    expect(refused.stderr).not.toContain('What will be done');
     expect(refused.stderr).toContain('etcd is running on node-2, which will not be in the new cluster');
     expect(await one.get('last')).toBe('word');
 

@@ -284,7 +284,6 @@ await describeWith(
         2,
         '--endpoints cannot be combined with --api',
       ],
-      [['recover', '--cluster', 'prod', '--from-member', '--yes'], 2, 'init ./member-data'],
     ])('is refused %j', async (words, code, message) => {
       const given = words.flatMap((word) =>
         word === 'API' ? [system.apiUrl, '--api-key-file', 'payments.key'] : word,
@@ -384,7 +383,7 @@ await describeWith(
       }
       const { stderr } = await runAsTeam(...(await awaitAlert('etcd unavailable', 'recover')));
       // The diagnosis offers the data of the remaining member, and the newest stored write. Both must work.
-      for (const pattern of [/etcd-kloset recover latest .*/, /etcd-kloset init .*/]) {
+      for (const pattern of [/etcd-kloset recover latest .*/, /etcd-kloset recover --from-member .*/]) {
         await runBlock(`${pattern.exec(stderr)![0]} --yes`);
         for (const host of hosts)
           expect(
@@ -396,12 +395,12 @@ await describeWith(
       const { items } = await bodyOf(
         clientOf(system).GET('/v1/audit', { params: { query: { cluster: 'prod' } } }),
       );
-      // Each command has one entry: the refused --from-member of an earlier test, the diagnosis, and the recovery.
+      // Each command has one entry: the diagnosis, and the two recoveries.
       expect(
         items[0]!.access.filter(({ action, detail }) => [action, detail].includes('recover')),
       ).toMatchObject([
         { actor: 'payments', action: 'read' },
-        { actor: 'payments', action: 'read' },
+        { actor: 'payments', action: 'recover' },
         { actor: 'payments', action: 'recover' },
       ]);
     });

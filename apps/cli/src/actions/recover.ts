@@ -1,9 +1,8 @@
 import path from 'node:path';
-import { type CommandOptions, isKlosetError } from '@etcd-kloset/errors';
-import { requireChunkDecryption, KlosetStoreError } from '@etcd-kloset/kloset';
+import { type CommandOptions } from '@etcd-kloset/errors';
+import { type KeyRing, KlosetStoreError, requireChunkDecryption, type Store } from '@etcd-kloset/kloset';
 import { type OwnerStore, recover as runRecoverEngine } from '@etcd-kloset/recover';
 import { openNamedSnapshot } from '@etcd-kloset/restore-plan';
-import { StorageError } from '@etcd-kloset/storage';
 import { detectStorageKind } from '@etcd-kloset/storage/backends';
 import { type Action, type Invocation } from '../commands/command.ts';
 import { type recoverOptions } from '../commands/recover.ts';
@@ -12,6 +11,7 @@ import { requireUserConfirmation } from '../output/confirmation.ts';
 import { buildConnection } from '../setup/host-options.ts';
 import { type GivenKeys, buildSuggestedStoreAndKeyOptions } from '../store/open-keys-from-options.ts';
 import { withStore } from '../store/with-store.ts';
+import { withTemporaryStore } from '../store/with-temporary-store.ts';
 import { UsageError } from '../usage-error.ts';
 import { requireCompatibleOptions } from './recover-option-conflicts.ts';
 
@@ -31,7 +31,7 @@ export const recover: Action<typeof recoverOptions> = (invocation) => {
     storeOptions: { ...buildSuggestedStoreAndKeyOptions(options), asOf: options.asOf?.toISOString() },
     storeKind: options.store === undefined ? undefined : detectStorageKind(options.store),
     withStore: (work) => withOwnerStore(invocation, work),
-    requireWritableStore: () => requireWritableStore(options.store!, signal),
+    withTemporaryStore: (work) => withTemporaryStore((store, ring) => work(toOwnerStore(store, ring))),
     confirm: (plan) => requireUserConfirmation(invocation, plan, 'recover.not-agreed'),
     ask,
     buildConnection,
@@ -40,19 +40,12 @@ export const recover: Action<typeof recoverOptions> = (invocation) => {
   });
 };
 
-async function requireWritableStore(address: string, signal: AbortSignal): Promise<void> {
-  const { probeStorePermissions } = await import('@etcd-kloset/setup');
-  await probeStorePermissions(address, { extendsLocks: false, signal }).catch((cause: unknown) => {
-    if (!isKlosetError(cause) || cause.code !== 'setup.no-credentials') throw cause;
-    throw new StorageError(
-      'storage.denied',
-      "these credentials cannot store the member's data as a snapshot",
-      {
-        advice: 'Use credentials that can write, or create a local store with `init` and name it in --store.',
-        cause,
-      },
-    );
-  });
+function toOwnerStore(store: Store, ring: KeyRing): OwnerStore {
+  return {
+    store,
+    ring,
+    openSnapshot: (reference, cluster, warn) => openNamedSnapshot(store, ring, reference, cluster, warn),
+  };
 }
 
 function findRawTimeOption(commandLineWords: readonly string[]): string | undefined {
@@ -126,11 +119,7 @@ async function withOwnerStore<Result>(
   try {
     return await withStore(ownerKeyInvocation, 'decrypt', (store, ring) => {
       requireChunkDecryption(ring);
-      return work({
-        store,
-        ring,
-        openSnapshot: (reference, cluster, warn) => openNamedSnapshot(store, ring, reference, cluster, warn),
-      });
+      return work(toOwnerStore(store, ring));
     });
   } catch (error) {
     // Replace the error's usual advice to create a store, which cannot help a user who is looking for backups.

@@ -8,4 +8,3 @@ export { deriveSetupKeys, type SetupKeys } from './setup-keys.ts';
 export { readRoster, type Roster } from './unit-tasks/roster.ts';
 export { UNIT_TASKS } from './unit-tasks/run-unit.ts';
 export type { MaintenanceOptions, StoreAccess, UnitContext } from './unit-tasks/unit-context.ts';
-export { probeStorePermissions } from './probe-permissions.ts';

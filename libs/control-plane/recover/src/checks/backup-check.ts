@@ -41,7 +41,7 @@ export async function checkBackups(
       .reverse()) {
       const summary = await readSummary(cluster, id);
       const { etcd, time, proof, attachments } = summary;
-      // Only the Helm chart and the join job encrypt host files before they are attached.
+      // Only the services encrypt host files before they are attached.
       isBackedUpByServices ||= attachments.some(
         ({ wholePath, encrypted }) => wholePath === true && encrypted === true,
       );
@@ -67,7 +67,7 @@ export async function checkBackups(
     };
   if (isBackedUpByServices) {
     const remedy =
-      'The services resume the backups by themselves once the join job, or the pods of the Helm chart, run again in this cluster. A joined cluster on new hosts can take ten minutes. Then repeat this check.';
+      'The services resume the backups by themselves once the join jobs run again in this cluster. Then repeat this check.';
     return { name, status: 'warning', detail, remedy };
   }
   return {

@@ -61,6 +61,8 @@ export async function checkBlankHost(
       `Copy the key to ${host.name}${certificates.length === 0 ? '' : `, or put certificates for ${identity.address} there: ${certificates.flatMap(({ certFile, keyFile }) => [certFile, keyFile]).join(', ')}`}.`,
     );
   if (member?.kind !== 'systemd') return undefined;
+  if (certificates.length > 0 && !(await host.operations.hasProgram('openssl')))
+    refuse("it lacks openssl, which issues etcd's certificates", 'Install openssl there.');
 
   const neededFiles = [
     ...paths.filter((file) => unitText.includes(file)),

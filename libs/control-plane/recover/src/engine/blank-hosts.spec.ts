@@ -41,7 +41,7 @@ function describeMembers(...newAddresses: string[]): Membership {
   };
 }
 
-async function replaceHost(omittedFile = '', presentFiles = ['/usr/local/bin/etcd']) {
+async function replaceHost(omittedFile = '', presentFiles = ['/usr/local/bin/etcd', '/usr/bin/openssl']) {
   const files = Object.entries(KUBESPRAY)
     .filter(([name]) => name !== omittedFile)
     .map(([name, text]) => ({ name, mode: 0o600, bytes: Buffer.from(text), wholePath: true }));
@@ -50,6 +50,7 @@ async function replaceHost(omittedFile = '', presentFiles = ['/usr/local/bin/etc
     chooseAddress: () => Promise.resolve('10.0.0.8'),
     readText: () => Promise.resolve(''),
     hasFile: (file: string) => Promise.resolve(presentFiles.includes(file)),
+    hasProgram: (name: string) => Promise.resolve(presentFiles.includes(`/usr/bin/${name}`)),
   };
   const host = { name: 'new', hostname: 'new', operations } as unknown as Host;
   return { lostHost, ...(await planReplacement(host, lostHost, [])) };
@@ -69,8 +70,9 @@ describe('a blank host that replaces a host of kubespray', () => {
     ]);
   });
 
-  it("is refused without etcd's program, or without the key of etcd's authority", async () => {
+  it("is refused without etcd's program or openssl, or without the key of etcd's authority", async () => {
     await expect(replaceHost('', [])).rejects.toThrow('it lacks /usr/local/bin/etcd');
+    await expect(replaceHost('', ['/usr/local/bin/etcd'])).rejects.toThrow('it lacks openssl');
     await expect(replaceHost(`${SSL}/ca-key.pem`)).rejects.toThrow(`it needs /${SSL}/ca-key.pem`);
   });
 });

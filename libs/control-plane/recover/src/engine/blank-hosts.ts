@@ -165,7 +165,7 @@ export async function listStepsAfterReplacement(
   );
   return [
     (await isBackedUpByServices(session, participants[0]!.journal.choices.cluster))
-      ? "The services back up this cluster. If it has no join job, put the new hosts' addresses into its definition's `endpoints`."
+      ? "The services back up this cluster, and its join jobs connect from the new hosts by themselves. If it has no join job, put the new hosts' addresses into its definition's `endpoints`."
       : await describeProtection(session, participants),
     ...(lostMembers.length === 0
       ? []

@@ -114,9 +114,39 @@ function listRemovedMembers(earlier: readonly KnownMember[], latest: readonly Kn
   return isSameCluster && missing.length < computeQuorumSize(earlier.length) ? missing : [];
 }
 
-/** The host with the newest data decides the membership. The other hosts only add members that it does not know. */
-export function mergeOldMembers(ofNewestHost: OldMembers, ofAllHosts: readonly OldMembers[]): OldMembers {
-  return { ...ofNewestHost, all: listUniqueMembers([ofNewestHost, ...ofAllHosts].flatMap(({ all }) => all)) };
+/**
+ * The host with the newest data decides the membership. The other hosts only add members that it does not know.
+ *
+ * @param journals the journals of the hosts' previous recoveries
+ */
+export function mergeOldMembers(
+  ofNewestHost: OldMembers,
+  ofAllHosts: readonly OldMembers[],
+  journals: readonly Journal[],
+): OldMembers {
+  const { inDatabase, latestMembership } = ofNewestHost;
+  const lastJournal = journals.toSorted((a, b) => (a.startedAt < b.startedAt ? -1 : 1)).at(-1);
+  const leftOut =
+    lastJournal?.state === 'done'
+      ? listExcludedMembers(
+          lastJournal.oldMembers ?? [],
+          parseJournalPlan(lastJournal).members,
+          lastJournal.host,
+        )
+      : [];
+  // A member that has rejoined has a new id. With its old id, it comes from a backup that is older than that recovery.
+  const stillLeftOut = leftOut.filter(
+    (old) =>
+      !inDatabase.some((member) => isSameMember(member, old)) &&
+      !latestMembership.some((member) => isSameMember(member, old) && member.id !== old.id),
+  );
+  const wasLeftOut = (member: KnownMember): boolean => stillLeftOut.some((old) => isSameMember(old, member));
+  return {
+    ...ofNewestHost,
+    all: listUniqueMembers([ofNewestHost, ...ofAllHosts].flatMap(({ all }) => all)).map(
+      ({ wasLeftOut: _, ...member }) => (wasLeftOut(member) ? { ...member, wasLeftOut: true } : member),
+    ),
+  };
 }
 
 /** Whether the member could form a second cluster if a recovery leaves it out. */
@@ -241,19 +271,19 @@ export function requireMemberInPlan(
 /**
  * Refuses if an excluded member accepts connections on its peer URL. Two clusters that have both accepted writes cannot be merged.
  *
- * @returns the excluded members that may or may not be stopped, each with the reason
+ * @returns the excluded members that may or may not be stopped, each with the reason, except those of earlier recoveries
  * @throws RecoverError `recover.still-runs`
  */
 export async function requireExcludedMembersStopped(
   { operations, journal }: Pick<Participant, 'operations' | 'journal'>,
-  excluded: readonly KnownMember[],
+  excluded: readonly OldMember[],
   unreachable: readonly UnreachableHost[],
 ): Promise<UnreachableHost[]> {
   const peers = await operations.probePeers({ member: journal.host, others: excluded });
   const runningMembers = excluded.filter((_, at) => peers[at]!.isRunning.answer === 'yes');
   if (runningMembers.length === 0) {
     return peers.flatMap(({ isRunning }, at) =>
-      isRunning.answer === 'unknown'
+      isRunning.answer === 'unknown' && excluded[at]!.wasLeftOut !== true
         ? [{ name: formatMemberName(excluded[at]!), reason: isRunning.reason }]
         : [],
     );

@@ -2,6 +2,7 @@
 import { formatNameList } from '@etcd-kloset/errors';
 import { type MemberData } from '@etcd-kloset/inspect';
 import { RecoverError } from '../errors.ts';
+import { type MemberState } from '../host/inspect-host.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type Participant } from './participants.ts';
 import { type Session } from './session.ts';
@@ -20,23 +21,49 @@ export async function chooseSourceMember(
   session: Session,
   participants: readonly Participant[],
 ): Promise<Participant> {
-  const { options, report } = session;
   if (participants.length === 1) return participants[0]!;
-  const inspections = await runOnAll(session, participants, async (participant): Promise<Candidate[]> => {
-    const { data, isLogIntact } = await participant.operations.inspectMember({
-      member: participant.journal.host,
-    });
-    // Of two equal databases, the one with an intact log can have more writes.
-    return typeof data === 'string'
-      ? []
-      : [{ ...data, participant, rank: data.revision + (isLogIntact.answer === 'yes' ? 0.5 : 0) }];
-  });
-  const candidates = inspections.flat().sort((a, b) => b.rank - a.rank);
+  const states = await runOnAll(session, participants, ({ operations, journal }) =>
+    operations.inspectMember({ member: journal.host }),
+  );
+  return chooseAmongMembers(session, participants, states, 'Undo this recovery, then recover');
+}
+
+/** Refuses before the confirmation what {@link chooseSourceMember} would refuse after etcd has stopped. */
+export async function requireSourceMember(
+  { options }: Session,
+  participants: readonly Participant[],
+  states: readonly MemberState[],
+): Promise<void> {
+  const report = { note: (): void => undefined, warn: (): void => undefined };
+  await chooseAmongMembers({ options, report }, participants, states, 'Nothing was changed. Recover');
+}
+
+/** @param adviceStart the words before "from a snapshot" */
+async function chooseAmongMembers(
+  { options, report }: Pick<Session, 'options'> & { report: Pick<Session['report'], 'note' | 'warn'> },
+  participants: readonly Participant[],
+  states: readonly MemberState[],
+  adviceStart: string,
+): Promise<Participant> {
+  const candidates = states
+    .flatMap(({ data, isLogIntact }, at): Candidate[] =>
+      // Of two equal databases, the one with an intact log can have more writes.
+      typeof data === 'string'
+        ? []
+        : [
+            {
+              ...data,
+              participant: participants[at]!,
+              rank: data.revision + (isLogIntact.answer === 'yes' ? 0.5 : 0),
+            },
+          ],
+    )
+    .sort((a, b) => b.rank - a.rank);
   const hostNames = formatNameList(participants.map(({ name }) => name));
   const [newest] = candidates;
   if (newest === undefined)
     throw new RecoverError('recover.no-member', `the data on ${hostNames} cannot be read`, {
-      advice: 'Undo this recovery, then recover from a snapshot.',
+      advice: `${adviceStart} from a snapshot.`,
     });
   for (const candidate of candidates) {
     let [agreeing, differing] = [0, 0];
@@ -59,7 +86,7 @@ export async function chooseSourceMember(
     'recover.not-equal',
     `the data on ${hostNames} differs, and no majority shows which is intact`,
     {
-      advice: `Undo this recovery, then recover from a verified snapshot. To use the data of ${newest.participant.name} nevertheless, resume with --accept-data-loss.`,
+      advice: `${adviceStart} from a verified snapshot. To use the data of ${newest.participant.name} nevertheless, add --accept-data-loss.`,
     },
   );
 }

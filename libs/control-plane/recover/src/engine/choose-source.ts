@@ -50,15 +50,7 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
     isJson = false,
   } = sourceInputs;
   const isMemberDataReadable = typeof memberState.data !== 'string';
-  if (requestedSource === 'member' && !isMemberDataReadable) {
-    throw new RecoverError(
-      'recover.no-member',
-      `cannot recover from this member's data: ${memberState.data}`,
-      {
-        advice: 'Omit --from-member to recover from a snapshot.',
-      },
-    );
-  }
+  if (requestedSource === 'member') requireMemberData(memberState);
   const [finding] = sourceInputs.diagnosis;
   if (
     requestedSource === undefined &&
@@ -104,6 +96,14 @@ export async function chooseRecoverySource(sourceInputs: SourceChoice): Promise<
         : 'Nothing was changed. Next: follow the steps of the diagnosis in their order.',
     },
   );
+}
+
+/** @throws RecoverError `recover.no-member` */
+export function requireMemberData({ data }: MemberState): void {
+  if (typeof data !== 'string') return;
+  throw new RecoverError('recover.no-member', `cannot recover from this member's data: ${data}`, {
+    advice: 'Omit --from-member to recover from a snapshot.',
+  });
 }
 
 interface Offer {

@@ -1,5 +1,5 @@
 /* The commands that the engine suggests. */
-import { UsageError, type CommandOptions, suggestCommand } from '@etcd-kloset/errors';
+import { type CommandOptions, suggestCommand } from '@etcd-kloset/errors';
 import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { type Session } from './session.ts';
 
@@ -28,38 +28,19 @@ export function suggestRecoveryOfJournal(session: Session, journal: Journal): st
       });
 }
 
-/** The member's data becomes a snapshot. An API key cannot store one, so its holder creates a local store for that. */
+/** Without SSH, a temporary store serves only this host, so an API key can recover only a single-member cluster. */
 export function suggestRecoveryFromMember(
-  { repeatedOptions, storeOptions }: Session,
+  { repeatedOptions, storeOptions, isLocal }: Session,
   cluster: string | undefined,
 ): string {
-  const options = {
+  return suggestCommand('recover', [], {
     fromMember: true,
     ...repeatedOptions,
+    ...(isLocal && storeOptions.api !== undefined && { dropOtherMembers: true, initialCluster: undefined }),
     asOf: undefined,
     restoreManifests: undefined,
     cluster,
-  };
-  if (storeOptions.api === undefined) return suggestCommand('recover', [], options);
-  const [store, keyFile] = ['./member-data', './member-data.key'];
-  const withoutApi = {
-    ...options,
-    api: undefined,
-    apiKeyFile: undefined,
-    storeId: undefined,
-    store,
-    keyFile,
-  };
-  return `${suggestCommand('init', [store], { generateIdentity: keyFile })} ; ${suggestCommand('recover', [], withoutApi)}`;
-}
-
-/** @throws UsageError if the command uses the API */
-export function requireStoreForMemberData(session: Session): void {
-  if (session.storeOptions.api === undefined) return;
-  throw new UsageError(
-    "A recovery from a member stores that member's data as a snapshot, which an API key cannot do.",
-    `No host was changed. Use a local store for it: ${suggestRecoveryFromMember(session, session.options.cluster)}`,
-  );
+  });
 }
 
 /** Returns a command for the same hosts, without the store and the choices of a recovery. */

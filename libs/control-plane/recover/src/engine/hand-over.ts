@@ -9,6 +9,7 @@ import {
   readAttachments,
   removeTree,
   requireNotOpaqueForBump,
+  requireOutputDoesNotExist,
   restoreToFile,
   buildStaticPodArchive,
   withOpenFolder,
@@ -131,6 +132,7 @@ export async function prepareDistributionRestore(
       : resolveHostPath({ root: path.resolve(options.hostRoot ?? '/') }, file).here;
   const snapshotFilePath = path.join(toLocalPath(procedure.folder), procedure.file);
   // The snapshot file is written last. It never overwrites a file, so an interrupted run can be repeated only while it does not exist.
+  await requireOutputDoesNotExist(snapshotFilePath);
   const phases: Phase[] = [
     ...(missingFiles.length === 0
       ? []

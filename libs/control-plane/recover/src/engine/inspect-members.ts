@@ -24,6 +24,7 @@ import { selectFilesForSameIdentity } from '../host/restore-attachments.ts';
 import { type NewHostSetup } from '../host/set-up-new-kubeadm-host.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type AttachedFiles, compareAttachedFilesWithHost } from './attached-files.ts';
+import { requireMemberData } from './choose-source.ts';
 import { type Host, inspectRecoveryHost } from './hosts.ts';
 import { confirmPlan, formatPhases } from './phases.ts';
 import { planRestoreToolInstallation } from './provide-tools.ts';
@@ -144,6 +145,7 @@ async function requireRestoreToolAndSpace(
       `the attached files are for the address ${peerAddress}, which this host does not have. If this is your workstation, name the etcd hosts with --ssh. That option also adapts the files to a new address`,
     );
   }
+  if (session.options.fromMember === true) requireMemberData(await host.operations.inspectMember({ member }));
   await planRestoreToolInstallation(session, [host], summary.etcd.version);
   await host.operations.requireSpace({ member, bytes: estimateRestoredDatabaseBytes(summary) });
 }

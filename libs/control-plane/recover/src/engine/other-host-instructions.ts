@@ -6,6 +6,7 @@ import { type Journal, parseJournalPlan } from '../host/journal.ts';
 import { type RecoverableMember } from '../host/member-folders.ts';
 import { formatMemberName, computeQuorumSize } from '../host/members.ts';
 import { type RecoveryPlan } from '../recovery-plan.ts';
+import { hasTemporarySnapshot } from './temporary-store.ts';
 
 /** The new cluster. Its members are known even while a `--from-member` recovery has no plan yet. */
 export interface NewCluster extends Pick<RecoveryPlan, 'members'> {
@@ -16,7 +17,7 @@ export interface NewCluster extends Pick<RecoveryPlan, 'members'> {
 export function getNewClusterTitleAndMembers(
   journal: Pick<Journal, 'plan' | 'members' | 'choices'>,
 ): NewCluster {
-  if (journal.plan === undefined) {
+  if (journal.plan === undefined || hasTemporarySnapshot(journal)) {
     return {
       title: `Recovery of ${journal.choices.cluster} from a member's data`,
       members: parseInitialCluster(journal.members!),

@@ -1,4 +1,6 @@
 /* Checks that the hosts can take part in a new recovery, and that those which do not are stopped. */
+import { tmpdir } from 'node:os';
+import { formatBytes } from '@etcd-kloset/errors';
 import {
   type InitialCluster,
   type KnownMember,
@@ -8,9 +10,10 @@ import {
 } from '@etcd-kloset/restore';
 import { type RestorePlan } from '@etcd-kloset/restore-plan';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
+import { RecoverError } from '../errors.ts';
 import { type createSharedJournalFields } from '../host/journal.ts';
 import { formatMemberName } from '../host/members.ts';
-import { estimateRestoredDatabaseBytes } from '../host/preconditions.ts';
+import { estimateRestoredDatabaseBytes, measureFreeBytes } from '../host/preconditions.ts';
 import { runOnAll } from '../run-on-all.ts';
 import { type AttachedFiles } from './attached-files.ts';
 import {
@@ -63,6 +66,23 @@ export async function checkHostsAndCreateParticipants(
     };
     return { name, operations, journal, hasJournal: false, installTools: toolInstallersPerHost[at] };
   });
+}
+
+/** Requires space on this machine for the copy of a member's database that SSH brings, and for a temporary store. */
+export async function requireTemporarySpace(
+  { isLocal }: Session,
+  { state: { data } }: MemberHost,
+  usesTemporaryStore: boolean,
+): Promise<void> {
+  const neededBytes =
+    typeof data === 'string' ? 0 : data.bytes * (Number(!isLocal) + Number(usesTemporaryStore));
+  const freeBytes = await measureFreeBytes(tmpdir());
+  if (freeBytes >= neededBytes) return;
+  throw new RecoverError(
+    'recover.host-failed',
+    `${tmpdir()} on this machine has ${formatBytes(freeBytes)} free, but the member's data needs ${formatBytes(neededBytes)}`,
+    { advice: 'Nothing was changed. Set TMPDIR to a folder with more space.' },
+  );
 }
 
 /** Returns a function that throws if a program is too old for the snapshot. */

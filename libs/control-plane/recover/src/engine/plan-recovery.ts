@@ -24,6 +24,7 @@ import {
   listMemberAlarmAndAuthWarnings,
   type RecoverySource,
 } from './choose-source.ts';
+import { requireSourceMember } from './choose-source-member.ts';
 import { describePause, describeResume } from './cluster-api.ts';
 import {
   suggestRecoveryFromMember,
@@ -37,12 +38,17 @@ import {
   requireConsentToNeedlessRecovery,
   suggestRecoveryOfLastBackup,
 } from './diagnose-hosts.ts';
-import { isKubernetesHost, type Hosts } from './hosts.ts';
+import { isKubernetesHost, type Hosts, requireConsentToExcludeHosts } from './hosts.ts';
 import { chooseHostWithNewestData, formatHosts, inspectMembers, type MemberHost } from './inspect-members.ts';
 import { readKubernetesData } from './kubernetes-data.ts';
 import { planMemberLeases } from './leases.ts';
+import { describeMissingMembers } from './missing-members.ts';
 import { isBackupOfAnotherCluster, requireConsentToOtherCluster } from './other-cluster.ts';
-import { checkHostsAndCreateParticipants, requireAllHostsOrConsent } from './plan-participants.ts';
+import {
+  checkHostsAndCreateParticipants,
+  requireAllHostsOrConsent,
+  requireTemporarySpace,
+} from './plan-participants.ts';
 import { type Recovery } from './recovery-phases.ts';
 import {
   getFixedChoices,
@@ -51,6 +57,7 @@ import {
   planRestoreForRecovery,
 } from './restore-point.ts';
 import { type Session } from './session.ts';
+import { planTemporaryStore } from './temporary-store.ts';
 import { compareKubernetesVersions } from './upgrade-rollback.ts';
 import { requireConsentToDropV2Keys } from './v2-consent.ts';
 
@@ -92,7 +99,16 @@ export async function planRecovery(
   const oldMembersByHost = await Promise.all(
     hosts.map(({ state, journal }) => findOldMembers(state, sameClusterSnapshot, journal)),
   );
-  const oldMembers = mergeOldMembers(oldMembersByHost[hosts.indexOf(hostWithNewestData)]!, oldMembersByHost);
+  const oldMembers = mergeOldMembers(
+    oldMembersByHost[hosts.indexOf(hostWithNewestData)]!,
+    oldMembersByHost,
+    hosts.flatMap(({ journal }) => journal ?? []),
+  );
+  const missingMembers =
+    isLocal || session.options.dropOtherMembers === true
+      ? undefined
+      : describeMissingMembers(session, oldMembers.latestMembership, hosts);
+  if (missingMembers !== undefined) report.explain(missingMembers);
   // With `--recovery-plan`, the first host has made the diagnosis, and the cluster is in the middle of its recovery.
   const diagnosis =
     givenPlan === undefined
@@ -138,8 +154,16 @@ export async function planRecovery(
     dropsV2Keys: v2Warnings.length > 0,
     leaseAgeSeconds: memberLeases?.leaseAgeSeconds,
   };
-  const members =
+  const temporaryStore =
+    recoverySourceKind === 'member'
+      ? await planTemporaryStore(session, recoveryPlanChoices.cluster)
+      : undefined;
+  const allMembers =
     givenPlan?.members ?? chooseMembers(session, hosts, recoverySourceKind, oldMembers, recoveryPlanChoices);
+  const mustRecoverAlone = isLocal && temporaryStore !== undefined && allMembers.size > 1;
+  const members = mustRecoverAlone
+    ? keepOnlyMember(session, allMembers, hostWithNewestData.member.name)
+    : allMembers;
   if (isLocal) requireMemberInPlan(members, hostWithNewestData.member, report.warn);
   const recoveryPlan =
     givenPlan ??
@@ -175,7 +199,7 @@ export async function planRecovery(
   const participants = await checkHostsAndCreateParticipants(session, hosts, restorePlan, attachedFiles, {
     ...createSharedJournalFields({
       way: recoverySourceKind,
-      choices: recoveryPlanChoices,
+      choices: { ...recoveryPlanChoices, ...(mustRecoverAlone && { alone: true }) },
       members: formatInitialCluster(members),
       oldMembers: oldMembers.all,
       // The store's address can contain credentials, so other machines do not get it.
@@ -185,12 +209,23 @@ export async function planRecovery(
     nextSteps: [...(versionFindings?.next ?? []), ...clusterApi.map(describeResume)],
   });
   if (!isLocal) await requireAllHostsOrConsent(session, participants, oldMembers, members, unreachable);
+  if (recoverySourceKind === 'member') {
+    const states = hosts.map(({ state }) => state);
+    await requireTemporarySpace(session, hostWithNewestData, temporaryStore !== undefined);
+    // The database of a member that takes writes cannot be hashed reliably, and the diagnosis has compared those members.
+    if (
+      states.every(({ hasQuorum }) => hasQuorum.answer === 'no') ||
+      diagnosis?.some(({ problem }) => problem === 'lost-data') === true
+    )
+      await requireSourceMember(session, participants, states);
+  }
 
   return {
     participants,
     unreachable,
     attachedFiles,
     point: restorePlan,
+    temporaryStore,
     isResumed: false,
     kubernetes: { version: kubernetesData?.version, clusterApi },
     diagnosis,
@@ -208,6 +243,7 @@ export async function planRecovery(
       restorePlan === undefined
         ? `The data of ${hostWithNewestData.member.name}: ${describeRecoveryFromMember(hostWithNewestData.state, isDataLost)}`
         : `Restore point: ${describeRestorePointAndLoss(hostWithNewestData.state, restorePlan)}`,
+      ...(mustRecoverAlone ? [ONLY_OVER_SSH] : []),
       ...(memberLeases?.lines ?? []),
       ...(versionFindings?.lines ?? []),
       ...clusterApi.flatMap(describePause),
@@ -349,6 +385,20 @@ function chooseMembers(
     hosts[0]!.member,
     choices,
   );
+}
+
+const ONLY_OVER_SSH =
+  "Other hosts can get the member's data only with --ssh, because the store does not take it.";
+
+/** The other hosts could not continue a recovery whose snapshot is in a temporary store. */
+function keepOnlyMember(session: Session, members: InitialCluster, name: string): InitialCluster {
+  if (session.options.initialCluster !== undefined)
+    throw new UsageError(ONLY_OVER_SSH, 'Name the hosts in --ssh instead of --initial-cluster.');
+  requireConsentToExcludeHosts(
+    session,
+    [...members.keys()].filter((each) => each !== name),
+  );
+  return new Map([...members].filter(([each]) => each === name));
 }
 
 function listStoreCliArguments({

@@ -9,18 +9,12 @@ import { requireImage } from './provide-tools.ts';
 import { type Recovery } from './recovery-phases.ts';
 import { type Session } from './session.ts';
 import { selectManifestsAndKubeletConfig } from './upgrade-rollback.ts';
-import { requireStoreForMemberData } from './commands.ts';
 
 export async function prepareHosts(
   session: Session,
   { participants, attachedFiles }: Pick<Recovery, 'participants' | 'attachedFiles'>,
   apiServers: readonly PlannedApiServer[],
 ): Promise<void> {
-  const { way, done } = participants[0]!.journal;
-  if (way === 'member' && !done.includes('stop for saving')) {
-    requireStoreForMemberData(session);
-    await session.requireWritableStore();
-  }
   await runOnAll(session, [...participants, ...apiServers], async (host) => {
     for (const image of listPodImages(await readNewManifests(host, attachedFiles)))
       await requireImage(host, image);

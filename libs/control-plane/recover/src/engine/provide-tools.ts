@@ -52,7 +52,13 @@ export async function planRestoreToolInstallation(
   const hostWithMatchingTool = hosts.find(({ tool }) => matchesVersion(tool));
   const etcdutlOptionPath = options.etcdutl && (await requireLocalProgram(options.etcdutl));
   const givenTool =
-    etcdutlOptionPath !== undefined && isLocal ? await findRestoreTool(etcdutlOptionPath, signal) : undefined;
+    etcdutlOptionPath === undefined
+      ? undefined
+      : await findRestoreTool(etcdutlOptionPath, signal).catch((error: unknown) => {
+          // With SSH, the program may be built for the hosts' platform only.
+          if (isLocal) throw error;
+          return undefined;
+        });
   const toolOnLocalPath =
     (etcdutlOptionPath ?? hostWithMatchingTool) === undefined
       ? await findRestoreTool(undefined, signal).catch(() => undefined)

@@ -16,6 +16,7 @@
  * 9. Only one `recover` changes a host at a time.
  * 10. With `--ssh`, the owner key and the store's credentials never leave the operator's machine.
  * 11. During an intrusion alarm, `--yes` alone restores nothing. A failure to read the alarms never blocks a recovery.
+ * 12. Every refusal that can be known without changing a host comes before the confirmation.
  */
 import { isKlosetError, suggestCommand } from '@etcd-kloset/errors';
 import { isHostKind } from '@etcd-kloset/hosts';
@@ -29,6 +30,7 @@ import { findLastBackup, reportDiagnosisOnly } from './diagnose-hosts.ts';
 import { prepareDistributionRestore, hasDistributionRestoreCommand } from './hand-over.ts';
 import { type Host, type Hosts, withInspectedHosts } from './hosts.ts';
 import { setUpReplacementHost } from './inspect-members.ts';
+import { addMissingMembers } from './missing-members.ts';
 import { reportOpenProblems } from './open-problems.ts';
 import { PlanOnly } from './phases.ts';
 import { planRecovery, type RequestedSource } from './plan-recovery.ts';
@@ -39,14 +41,13 @@ import { listHostsWithJournal, needsStoreToResume, rebuildInterruptedRecovery } 
 import { runRecovery } from './run-recovery.ts';
 import { type RecoverRequest, type Session, startSession, withOpenStore } from './session.ts';
 import { undoRecovery } from './undo.ts';
-import { requireStoreForMemberData } from './commands.ts';
 
 /** Begins, resumes, undoes or checks a recovery, or rejoins hosts. @returns the exit code */
 export async function recover(request: RecoverRequest): Promise<0 | 1> {
   const session = startSession(request);
   const { options, report } = session;
+  let reachedHosts: readonly Host[] = [];
   try {
-    if (options.fromMember === true) requireStoreForMemberData(session);
     await removeAbandonedPlaintextFolders(report);
     if (options.rehearse === true) return await withOpenStore(session, rehearseRecovery);
     // Without SSH and a shell, as on Talos, there is no host to inspect.
@@ -59,11 +60,12 @@ export async function recover(request: RecoverRequest): Promise<0 | 1> {
       return await withOpenStore(session, async (sessionWithStore) =>
         prepareDistributionRestore(sessionWithStore, undefined, await openRecoverySource(sessionWithStore)),
       );
-    return await withInspectedHosts(session, (hosts, apiServerHosts) =>
-      runRequestedRecoverAction({ ...session, apiServerHosts }, hosts),
-    );
+    return await withInspectedHosts(session, (connected, apiServerHosts) => {
+      reachedHosts = connected.hosts;
+      return runRequestedRecoverAction({ ...session, apiServerHosts }, connected);
+    });
   } catch (error) {
-    if (!(error instanceof PlanOnly)) throw error;
+    if (!(error instanceof PlanOnly)) throw await addMissingMembers(session, reachedHosts, error);
     // --json: with --dry-run, or with --ssh and without --yes
     report.answer(
       { dryRun: true, ...error.plan },

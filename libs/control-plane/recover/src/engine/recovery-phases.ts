@@ -23,6 +23,7 @@ import {
 import { type Phase } from './phases.ts';
 import { restoreSnapshotOnHosts, saveNewestMemberDataAsSnapshot } from './restore-on-hosts.ts';
 import { type Session } from './session.ts';
+import { type TemporaryStorePlan, withTemporaryStoreSession } from './temporary-store.ts';
 import { readReplacementFileContents } from './upgrade-rollback.ts';
 
 /** A recovery that has been planned or rebuilt from journals, but not yet confirmed. */
@@ -35,6 +36,8 @@ export interface Recovery {
    * has its data and files.
    */
   readonly point: RestorePlan | undefined;
+  /** Set if the member's data has yet to be stored, and the cluster's store does not accept it. */
+  readonly temporaryStore: TemporaryStorePlan | undefined;
   readonly isResumed: boolean;
   /** Undefined if an earlier run or another host has begun the recovery. */
   readonly diagnosis?: Diagnosis | undefined;
@@ -50,7 +53,7 @@ export interface Recovery {
 /** Each step that can be taken while etcd runs comes before the step that stops it. */
 export function listRecoveryPhases(
   session: Session,
-  { participants, attachedFiles, point: restorePlan }: Recovery,
+  { participants, attachedFiles, point: restorePlan, temporaryStore }: Recovery,
   apiServers: readonly PlannedApiServer[],
 ): Phase[] {
   const firstParticipant = participants[0]!;
@@ -66,16 +69,6 @@ export function listRecoveryPhases(
     runStepOnAll(session, participants, createStepRunner(step));
   const stopDescription = `stop ${formatManagedPrograms(participants.map(({ journal }) => journal.host))}${hostsSuffix}`;
 
-  const saveMemberDataPhases: Phase[] = [
-    {
-      description: stopDescription,
-      execute: () => runStepOnAllHosts('stop for saving'),
-    },
-    {
-      description: 'store the newest data of a member as a snapshot',
-      execute: () => saveNewestMemberDataAsSnapshot(session, participants),
-    },
-  ];
   const startControlPlanePhase: Phase = {
     description: `start the control plane${hostsSuffix}`,
     execute: async () => {
@@ -94,6 +87,27 @@ export function listRecoveryPhases(
     description: `restore the snapshot${hostsSuffix}, beside the old data`,
     execute: () => restoreSnapshotOnHosts(session, participants, restorePlan?.snapshot),
   };
+  const memberDataPhases: Phase[] = [
+    { description: stopDescription, execute: () => runStepOnAllHosts('stop for saving') },
+    ...(temporaryStore === undefined
+      ? [
+          {
+            description: 'store the newest data of a member as a snapshot',
+            execute: () => saveNewestMemberDataAsSnapshot(session, participants),
+          },
+          restoreSnapshotPhase,
+        ]
+      : [
+          {
+            description: `restore the newest data of a member${hostsSuffix}, beside the old data`,
+            execute: () =>
+              withTemporaryStoreSession(session, async (temporarySession) => {
+                await saveNewestMemberDataAsSnapshot(temporarySession, participants, temporaryStore);
+                await restoreSnapshotOnHosts(temporarySession, participants, undefined);
+              }),
+          },
+        ]),
+  ];
   const restoreFilesPhase: Phase = {
     description: 'restore the attached files that are missing, if any',
     execute: async () => {
@@ -116,7 +130,7 @@ export function listRecoveryPhases(
   };
   return [
     ...(recoveryMethod === 'member'
-      ? [restoreFilesPhase, ...apiServerPhases.prepare, ...saveMemberDataPhases, restoreSnapshotPhase]
+      ? [restoreFilesPhase, ...apiServerPhases.prepare, ...memberDataPhases]
       : [restoreSnapshotPhase, ...apiServerPhases.prepare, restoreFilesPhase]),
     ...apiServerPhases.stop,
     {

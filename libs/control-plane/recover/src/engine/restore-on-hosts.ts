@@ -23,6 +23,7 @@ import { chooseSourceMember } from './choose-source-member.ts';
 import { type Participant, updateJournals } from './participants.ts';
 import { openRestorePointOfPlan, getFixedChoices } from './restore-point.ts';
 import { type Session } from './session.ts';
+import { type TemporaryStorePlan } from './temporary-store.ts';
 
 /**
  * The step `restore`. The journals are written only when every host has the data, so a failure before that leaves the
@@ -138,29 +139,33 @@ export async function predictHashAndAlarms(
   return { alarms: alarmTypes };
 }
 
-/** The step `save`: stores the newest data of the stopped members as a snapshot, from which all members are then restored. */
+/**
+ * The step `save`: stores the newest data of the stopped members as a snapshot, from which all members are then restored.
+ *
+ * @param temporaryStore set if the session's store is a temporary one
+ */
 export async function saveNewestMemberDataAsSnapshot(
   session: Session,
   participants: readonly Participant[],
+  temporaryStore?: TemporaryStorePlan,
 ): Promise<void> {
   let recoveryPlanText = participants.find(({ journal }) => journal.plan !== undefined)?.journal.plan;
   if (recoveryPlanText === undefined) {
     const { operations, journal } = await chooseSourceMember(session, participants);
+    const importCopy = (copy: MemberCopy): Promise<string> =>
+      importMemberCopyAndBuildPlan(session, journal, copy, temporaryStore);
     try {
       const memberDataCopy = await operations.copyMember({ journal, data: 'current' });
       // The store's key stays on this machine, so the database of another host comes here to be stored.
       recoveryPlanText = session.isLocal
-        ? await importMemberCopyAndBuildPlan(session, journal, memberDataCopy)
+        ? await importCopy(memberDataCopy)
         : await withPlaintextFolder(async (folder) => {
             const localDatabasePath = path.join(folder, 'db');
             await pipeline(
               receiveFile(operations, memberDataCopy.file),
               createWriteStream(localDatabasePath, { mode: 0o600 }),
             );
-            return importMemberCopyAndBuildPlan(session, journal, {
-              ...memberDataCopy,
-              file: localDatabasePath,
-            });
+            return importCopy({ ...memberDataCopy, file: localDatabasePath });
           });
     } finally {
       await operations.removeMemberCopy(journal).catch(() => undefined);
@@ -178,10 +183,12 @@ async function importMemberCopyAndBuildPlan(
   session: Session,
   { host, choices, members: initialClusterText }: Journal,
   { file, writtenAt, members }: MemberCopy,
+  temporaryStore: TemporaryStorePlan | undefined,
 ): Promise<string> {
   const { report, signal } = session;
   const { store, ring, openSnapshot } = session.requireStore();
-  const { cluster, highestRevision = 0 } = choices;
+  const { cluster } = choices;
+  const highestRevision = Math.max(choices.highestRevision ?? 0, temporaryStore?.highestRevision ?? 0);
   const { id } = await importFile({
     store,
     ring,
@@ -196,7 +203,7 @@ async function importMemberCopyAndBuildPlan(
     warn: report.warn,
     signal,
   });
-  report.note(`stored the member's data as snapshot ${id}`);
+  if (temporaryStore === undefined) report.note(`stored the member's data as snapshot ${id}`);
   const snapshot = await openSnapshot(id, cluster, report.warn);
   const { bumpRevision, warnings } = await planRevisionBump(
     snapshot,
@@ -208,7 +215,7 @@ async function importMemberCopyAndBuildPlan(
     createRecoveryPlan(
       { summary: snapshot.summary, bumpRevision, leaseAgeSeconds: choices.leaseAgeSeconds },
       host.name,
-      choices,
+      { ...choices, store: store.id },
       parseInitialCluster(initialClusterText!),
     ),
   );

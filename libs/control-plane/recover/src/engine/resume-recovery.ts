@@ -23,6 +23,7 @@ import {
   getFixedChoices,
 } from './restore-point.ts';
 import { type Session } from './session.ts';
+import { hasTemporarySnapshot, planTemporaryStore } from './temporary-store.ts';
 import { planReplacedFiles } from './upgrade-rollback.ts';
 
 /** Returns the hosts that have the journal of this recovery. */
@@ -66,14 +67,21 @@ export async function rebuildInterruptedRecovery(
   { hosts, unreachable }: Hosts,
   foundJournal: Journal,
 ): Promise<Recovery> {
-  const hostsWithJournal = listHostsWithJournal(hosts, foundJournal);
+  const foundHosts = listHostsWithJournal(hosts, foundJournal);
+  const isSnapshotGone =
+    anyHostStillNeedsSnapshot(hosts, foundJournal) &&
+    foundHosts.some(({ journal }) => hasTemporarySnapshot(journal));
+  const hostsWithJournal = isSnapshotGone ? foundHosts.map(forgetSavedData) : foundHosts;
   // With --from-member only some hosts may have received the plan.
   const planText = hostsWithJournal.find(({ journal }) => journal.plan !== undefined)?.journal.plan;
   const sharedFields = {
     ...(await readMemberListsIfMissing(hostsWithJournal[0]!)),
     ...(planText !== undefined && { plan: planText }),
   };
-  const interruptedJournal = { ...foundJournal, ...sharedFields };
+  const interruptedJournal = {
+    ...hostsWithJournal.find(({ journal }) => journal.state === 'under way')!.journal,
+    ...sharedFields,
+  };
   const cannotResumeError = (reason: string, advice?: string): RecoverError =>
     new RecoverError(
       'recover.under-way',
@@ -100,6 +108,12 @@ export async function rebuildInterruptedRecovery(
   );
   if (conflictingHost !== undefined)
     throw cannotResumeError(`${conflictingHost.name} has since undone it or begun another one`);
+
+  if (isSnapshotGone && foundHosts.some(({ journal }) => journal.done.includes('stop')))
+    throw cannotResumeError(
+      "a host lacks the member's data, which was not kept",
+      'Undo it, and recover again.',
+    );
 
   const recoveryPlan =
     planText !== undefined && anyHostStillNeedsSnapshot(hosts, foundJournal)
@@ -166,8 +180,16 @@ export async function rebuildInterruptedRecovery(
       `${unreachableHostsText}Name all of its hosts in --ssh. If one is permanently lost, undo with --drop-other-members, then recover without it.`,
     );
   }
+  const temporaryStore =
+    planText === undefined ? await planTemporaryStore(session, foundJournal.choices.cluster) : undefined;
+  if (temporaryStore !== undefined && absentMemberNames.length > 0)
+    throw cannotResumeError(
+      `${formatNameList(absentMemberNames)} can get the member's data only from a store that takes it`,
+      'Resume with credentials that can write, or undo it and recover with --ssh.',
+    );
   return {
     participants,
+    temporaryStore,
     unreachable,
     attachedFiles,
     point: restorePlan,
@@ -180,6 +202,14 @@ export async function rebuildInterruptedRecovery(
         : [
             `Restore point: ${restorePlan === undefined ? `revision ${formatCount(parseJournalPlan(interruptedJournal).revision)}` : formatRestorePoint(restorePlan)}.`,
           ],
+  };
+}
+
+/** The members are still stopped and have their old data, so the steps that needed a temporary snapshot can be repeated. */
+function forgetSavedData({ journal: { plan: _, ...journal }, ...host }: Participant): Participant {
+  return {
+    ...host,
+    journal: { ...journal, done: journal.done.filter((step) => !['save', 'restore'].includes(step)) },
   };
 }
 

@@ -22,10 +22,18 @@ import {
   listStepsForOtherHosts,
 } from './other-host-instructions.ts';
 import { updateJournals } from './participants.ts';
-import { confirmPlan, formatNumberedList, formatPhases, type Phase, runPhases } from './phases.ts';
+import {
+  confirmPlan,
+  formatNumberedList,
+  formatPhases,
+  isPlanOnly,
+  type Phase,
+  runPhases,
+} from './phases.ts';
 import { prepareHosts } from './prepare-hosts.ts';
 import { listRecoveryPhases, type Recovery } from './recovery-phases.ts';
 import { type Session } from './session.ts';
+import { hasTemporarySnapshot, TEMPORARY_STORE_LINE } from './temporary-store.ts';
 import {
   describeOutdatedHostFiles,
   findOutdatedHostFiles,
@@ -53,6 +61,7 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     ...planned,
     lines: [
       ...planned.lines,
+      ...(planned.temporaryStore === undefined ? [] : [TEMPORARY_STORE_LINE]),
       ...(outdatedHostFiles === undefined ? [] : [describeOutdatedHostFiles(outdatedHostFiles)]),
       ...describeEndedLeases(planned.point?.leases),
       ...units.lines,
@@ -68,7 +77,19 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     members,
     firstParticipant.journal.host,
   );
-  const excludedMembers = absentMembers.filter(mayHaveOldData);
+  const excludedMembers = absentMembers.filter(
+    (member) => mayHaveOldData(member) && member.wasLeftOut !== true,
+  );
+  const requireOthersStopped = async (): Promise<void> => {
+    if (!firstParticipant.journal.done.includes('start'))
+      await requireExcludedMembersStopped(
+        firstParticipant,
+        absentMembers.filter(mayHaveOldData),
+        unreachable,
+      );
+  };
+  // The planning of a new recovery with --ssh has just done this.
+  if ((isLocal || planned.isResumed) && !isPlanOnly(session)) await requireOthersStopped();
   const isDistrustful = isAfterIntrusion(firstParticipant.journal.choices, recovery.diagnosis);
   let checks: Check[] = [];
   const verifyPhase: Phase = {
@@ -110,8 +131,7 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     revision: summary.revision ?? undefined,
   });
   // The confirmation and the preparation may have taken a long time, during which an excluded member could have started.
-  if (!firstParticipant.journal.done.includes('start'))
-    await requireExcludedMembersStopped(firstParticipant, excludedMembers, unreachable);
+  await requireOthersStopped();
   await runPhases(session, phases);
   const startedUnits = await units.finish();
   checks.push(...startedUnits.checks);
@@ -128,7 +148,8 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
   });
 
   const { journal } = firstParticipant;
-  const { snapshot, token: clusterToken } = parseJournalPlan(journal);
+  const { snapshot, madeOn, token: clusterToken } = parseJournalPlan(journal);
+  const source = hasTemporarySnapshot(journal) ? `the data of ${madeOn}` : `snapshot ${snapshot}`;
   // The excluded members may be a cluster that is in use, so no step may replace or remove them after such a failure.
   const mayHaveSecondCluster = checks.some(
     (check) => hasFailed(check) && ['etcd', 'api-server'].includes(check.name),
@@ -162,8 +183,8 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     () =>
       [
         isLocal
-          ? `recovered ${journal.host.name} from snapshot ${snapshot}${formatServingStatus(journal, members.size)}`
-          : `recovered ${formatNameList(participants.map(({ name }) => name))} from snapshot ${snapshot}`,
+          ? `recovered ${journal.host.name} from ${source}${formatServingStatus(journal, members.size)}`
+          : `recovered ${formatNameList(participants.map(({ name }) => name))} from ${source}`,
         ...(checks.length === 0 ? [] : [formatChecks(checks, journal.choices)]),
         formatNumberedList('Next:', followUpSteps),
       ].join('\n\n'),
@@ -194,7 +215,7 @@ function buildRecoveryJsonSummary(
   const recoveryPlan = journal.plan === undefined ? undefined : parseJournalPlan(journal);
   return {
     cluster: journal.choices.cluster,
-    snapshot: recoveryPlan?.snapshot ?? null,
+    snapshot: hasTemporarySnapshot(journal) ? null : (recoveryPlan?.snapshot ?? null),
     revision: recoveryPlan?.revision ?? null,
     time: restorePlan?.time?.toISOString() ?? null,
     verification: restorePlan?.verification.status ?? null,

@@ -85,8 +85,8 @@ export interface RecoverRequest {
   readonly storeKind: StoreDescription['kind'] | undefined;
   /** Opens the store for the duration of `work`. */
   readonly withStore: <Result>(work: (store: OwnerStore) => Promise<Result>) => Promise<Result>;
-  /** Rejects if the store's credentials are found to be unable to write. */
-  readonly requireWritableStore: () => Promise<void>;
+  /** Creates an empty store on this machine for the duration of `work`. */
+  readonly withTemporaryStore: RecoverRequest['withStore'];
   /** Shows the plan, and rejects unless the operator confirms it. */
   readonly confirm: (plan: string) => Promise<void>;
   /** Prompts the operator and returns the answer. Undefined without a terminal. */

@@ -12,6 +12,7 @@ import {
   type AttachedFile,
   compareAttachmentsWithHost,
   type DatabaseFile,
+  findProgram,
   findRestoreTool,
   type KnownMember,
   OWN_PREFIX,
@@ -103,6 +104,7 @@ function createInspectOperations(context: HostContext) {
     readMemberLeases: (request: MemberLeaseRequest) => readMemberLeases(hostFileSystem, request),
     chooseAddress,
     hasFile: (file: string) => existsOnHost(hostFileSystem, file),
+    hasProgram: async (name: string) => (await findProgram(name)) !== undefined,
     readText: (file: string) => readHostText(hostFileSystem, file),
     async requireSpace({ member, bytes }: { member: RecoverableMember; bytes: number }) {
       await requireNoNestedMounts(hostFileSystem, member);

@@ -4,6 +4,8 @@ import { type KnownMember } from '@etcd-kloset/restore';
 export interface OldMember extends KnownMember {
   /** Set if etcd had removed the member before the recovery. Only its Kubernetes node can still exist. */
   readonly isRemoved?: boolean;
+  /** Set if an earlier recovery has left the member out. Another machine may have its address by now. */
+  readonly wasLeftOut?: boolean;
 }
 
 export function formatMemberName({ name, peerUrls, id }: KnownMember): string {

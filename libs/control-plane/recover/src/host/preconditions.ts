@@ -84,7 +84,7 @@ export async function findFullDisks(
 }
 
 /** A disk without free inodes has no usable space. */
-async function measureFreeBytes(folder: string): Promise<number> {
+export async function measureFreeBytes(folder: string): Promise<number> {
   if (!(await isFolder(folder))) return measureFreeBytes(path.dirname(folder));
   const { bavail, bsize, files, ffree } = await statfs(folder);
   return files > 0 && ffree === 0 ? 0 : bavail * bsize;

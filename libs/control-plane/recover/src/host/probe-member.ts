@@ -6,7 +6,7 @@ import { type KnownMember } from '@etcd-kloset/restore';
 import { type HostContext } from '../host-context.ts';
 import { CLIENT_REJECTED_CODES, listMemberConnections, requireListedMember } from './member-connection.ts';
 import { type RecoverableMember } from './member-folders.ts';
-import { computeQuorumSize, isSameMember } from './members.ts';
+import { computeQuorumSize, isSameMember, type OldMember } from './members.ts';
 import { fetchClusterInfoFromPeerPort, probeListening, resolveTlsPaths } from './probe-peer-ports.ts';
 
 const COMMAND_TIMEOUT_MS = 3000;
@@ -18,11 +18,14 @@ export interface PeerState {
   readonly clusterId: string | undefined;
 }
 
-/** Probes members from this host. A member that accepts a connection is never reported as stopped. */
+/**
+ * Probes members from this host. A member that accepts a connection is never reported as stopped. One that an earlier
+ * recovery has left out counts as running only if it identifies itself, which an etcd with another CA cannot do.
+ */
 export function probePeers(
   { hostFileSystem }: HostContext,
   { tls }: Pick<RecoverableMember, 'tls'>,
-  members: readonly Pick<KnownMember, 'name' | 'peerUrls'>[],
+  members: readonly Pick<OldMember, 'name' | 'peerUrls' | 'wasLeftOut'>[],
 ): Promise<PeerState[]> {
   return Promise.all(
     members.map(async (member): Promise<PeerState> => {
@@ -32,8 +35,14 @@ export function probePeers(
         member.peerUrls,
         resolveTlsPaths(hostFileSystem, tls),
       );
-      if (answer?.members.some((listed) => isSameMember(listed, member)) !== false)
-        return { isRunning, clusterId: answer?.clusterId };
+      const mayBeMember =
+        member.wasLeftOut === true
+          ? answer?.members.some(
+              ({ name, peerUrls }) =>
+                name === member.name && peerUrls.some((url) => member.peerUrls.includes(url)),
+            ) === true
+          : answer?.members.some((listed) => isSameMember(listed, member)) !== false;
+      if (mayBeMember) return { isRunning, clusterId: answer?.clusterId };
       const reason = `an etcd that does not list this member answers at ${member.peerUrls.join(', ')}`;
       return { isRunning: { answer: 'unknown', reason }, clusterId: undefined };
     }),
