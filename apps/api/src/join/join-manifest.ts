@@ -11,7 +11,7 @@ interface ManifestOptions {
   readonly joinKey: JoinKeyConfig;
   readonly token: string;
   readonly apiUrl: string;
-  /** The store's public key in Base64. The job encrypts the host files for no other key. */
+  /** The SHA-256 of the store's public key, in Base64. The job encrypts the host files for no other key. */
   readonly hostFilesKey: string;
   readonly cluster: string | undefined;
 }

@@ -87,7 +87,6 @@ export { simulateHourOfKubeActivity, type ChurnReport } from './kube/churn-kube.
 export { fillEtcdWithKubeObjects } from './kube/fill-kube.ts';
 export { type KubeState } from './kube/kube-state.ts';
 export { CHART, helmTemplate, HELM_METADATA, replaceHelmReleaseNames } from './kube/helm-template.ts';
-export { type ForwardedControlPlane, startForwardedControlPlane } from './kube/forwarded-control-plane.ts';
 export { KubeApiserver, type KubeApiserverOptions } from './kube/kube-apiserver.ts';
 export { type ApiObject, KubeClient } from './kube/kube-client.ts';
 export { type CommandResult, tryRunCliInProcess } from './run-in-process.ts';

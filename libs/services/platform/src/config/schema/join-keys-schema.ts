@@ -63,6 +63,6 @@ export const joinKeySettings = {
     .default([])
     .meta({
       description:
-        'Further folders with files that a static pod reads. The join job always mounts `/etc` and `/var/lib/kubelet`.',
+        'Further folders or files that a static pod reads. The join job always sees `/etc/kubernetes` and the files of the kubelet.',
     }),
 };
