@@ -118,7 +118,10 @@ export class InventoryService {
     return new PlatformError(
       'cluster.unknown',
       `The cluster ${JSON.stringify(cluster.name)} has disappeared from the configuration file, so the services cannot back it up.`,
-      { advice: 'Add the cluster to the configuration again, or retire it.' },
+      {
+        advice:
+          'Add the cluster to the configuration again, hand its name over to its join job, or retire it.',
+      },
     );
   }
 

@@ -13,6 +13,7 @@ import {
   buildTunnel,
   deriveJoinId,
   hasTunnel,
+  PlatformError,
   type RegisteredCluster,
 } from '@etcd-kloset/platform';
 import { formatDuration, HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
@@ -69,7 +70,7 @@ export class JoinOwnershipService {
    * A clone and a restored copy know the cluster's secret too, so a further host must belong to the same running etcd.
    *
    * @returns the hosts that keep their place. There are none if the reporting host takes the name over
-   * @throws ApiError `join.other-etcd`
+   * @throws ApiError `join.other-etcd`; PlatformError `cluster.conflict`
    */
   async admitHost(cluster: RegisteredCluster, update: JoinUpdate, tunnelKey: string): Promise<Hosts> {
     if (!hasTunnel(cluster)) return [];
@@ -90,7 +91,10 @@ export class JoinOwnershipService {
         throw otherEtcdError(cluster.name, `has a connected host at ${newHost.endpoint}`);
       // The hosts of a cluster start together, so the first one may have joined since this host's check.
       if (update.servicesKey !== cluster.join!.servicesKey)
-        throw new ApiError('cluster.conflict', 'This join job does not know the key of the services yet.');
+        throw new PlatformError(
+          'cluster.conflict',
+          'This join job does not know the key of the services yet.',
+        );
       const states = [before, await readState([newHost]), await readState(connectedHosts)];
       if (!isOneHistory(states)) throw otherEtcdError(cluster.name, 'still answers');
       return hosts;

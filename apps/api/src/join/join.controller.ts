@@ -18,7 +18,12 @@ export class JoinController {
     @Joiner() { joinKey, token }: JoinCaller,
   ): Promise<Answer<string>> {
     const apiUrl = this.boot.config.api.publicUrl!;
-    const { ring } = await this.boot.stores.open(joinKey.store, 'backup');
+    // A name that was handed over keeps its store.
+    const cluster = query.cluster === undefined ? undefined : await this.boot.registry.get(query.cluster);
+    const { ring } = await this.boot.stores.open(
+      cluster?.join === undefined ? joinKey.store : cluster.store,
+      'backup',
+    );
     const hostFilesKey = hash('sha256', ring.dataPublicKey(ring.epoch), 'base64');
     return okResponse(buildJoinManifest({ joinKey, token, apiUrl, hostFilesKey, cluster: query.cluster }), {
       'Content-Type': 'application/yaml',

@@ -5,9 +5,11 @@ import { connectEtcd, type EtcdTls, TunnelKey } from '@etcd-kloset/etcd';
 import {
   detectEtcdMember,
   findApiServer,
+  findCertificatesFolder,
   type HostFiles,
   readHostText,
   readKubeconfig,
+  requirePodPathsMounted,
 } from '@etcd-kloset/hosts';
 import { CliError } from '../cli-error.ts';
 import { UsageError } from '../usage-error.ts';
@@ -34,21 +36,21 @@ export const HOW_TO_NAME =
 /** Reads what the job needs from the files of a control-plane host. It needs neither etcd nor the API server to run. */
 export async function inspectKubeadmHost(root: string, givenName: string | undefined): Promise<KubeadmHost> {
   const files: HostFiles = { root };
+  /** A path that the pod lacks is the more likely cause, and has better advice. */
+  const refuse = async (reason: string): Promise<never> => {
+    await requirePodPathsMounted(files);
+    throw unsupportedHostError(reason);
+  };
   const { member } = await detectEtcdMember(files, { kind: 'kubeadm' });
   const [url] = member?.clientUrls ?? [];
   if (member?.tls === undefined || url === undefined)
-    throw unsupportedHostError(
-      `has no etcd that kubeadm runs as a static pod, according to the files below ${root}`,
-    );
+    return refuse(`has no etcd that kubeadm runs as a static pod, according to the files below ${root}`);
   const cluster = givenName ?? (await readClusterName(files));
-  const readFile = async (file: string): Promise<string> => {
-    const text = await readHostText(files, file);
-    if (text === undefined) throw unsupportedHostError(`has no ${file}`);
-    return text;
-  };
-  const keyFile = (await findApiServer(files))?.serviceAccountKeyFile;
-  if (keyFile === undefined)
-    throw unsupportedHostError('has no API server that signs service account tokens');
+  const readFile = async (file: string): Promise<string> =>
+    (await readHostText(files, file)) ?? refuse(`has no ${file}`);
+  // An operator stops an API server by moving its manifest away.
+  const keyFile =
+    (await findApiServer(files))?.serviceAccountKeyFile ?? `${await findCertificatesFolder(files)}/sa.key`;
   const derive = createDeriver(await readFile(keyFile), keyFile);
   const machine = [member.name, ...(await readMachineIds(files))];
   const { caFile, certFile, keyFile: clientKeyFile } = member.tls;

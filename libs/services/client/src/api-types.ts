@@ -13910,7 +13910,7 @@ export interface operations {
           'application/problem+json': components['schemas']['Problem'];
         };
       };
-      /** @description Service unavailable: `service.stopping`. */
+      /** @description Service unavailable: `service.stopping`, `redis.unreachable`, `storage.unreachable`. */
       503: {
         headers: {
           /** @description Seconds. */

@@ -150,7 +150,7 @@ export const readJoinManifest = defineRoute({
       .meta({ description: 'Default: the name that kubeadm has for the cluster.' }),
   }),
   answers: { 200: { description: 'The manifest.', type: 'application/yaml' } },
-  problems: [],
+  problems: ['redis.unreachable', 'storage.unreachable'],
 });
 
 export const checkJoin = defineRoute({

@@ -15,6 +15,13 @@ export async function recordRecovery(
   await recordAccess(cluster, { action: 'recover', ...record }, report);
 }
 
+/** The id of the etcd that a recovery creates. With `--from-member`, it is unknown until the member's data is saved. */
+export function findNewClusterId(journal: Journal): string | undefined {
+  if (journal.plan === undefined) return undefined;
+  const { members, token } = parseJournalPlan(journal);
+  return computeClusterId(members, token);
+}
+
 /**
  * Records that the recovered data was discarded, so that its backups are not `latest`. An undo must work without the store.
  *
@@ -22,8 +29,8 @@ export async function recordRecovery(
  */
 export async function recordUndo(session: Session, journal: Journal, detail: string): Promise<string[]> {
   if (journal.plan === undefined) return [];
-  const { cluster, members, token } = parseJournalPlan(journal);
-  const record = { action: 'recover', detail, undoneEtcdCluster: computeClusterId(members, token) } as const;
+  const { cluster } = parseJournalPlan(journal);
+  const record = { action: 'recover', detail, undoneEtcdCluster: findNewClusterId(journal) } as const;
   const isRecorded = await withOpenStore(session, async ({ requireStore, report }) => {
     const { store, ring } = requireStore();
     return (await recordAccess(clusterByName(store, ring, cluster), record, report)) !== undefined;

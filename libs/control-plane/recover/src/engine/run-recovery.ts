@@ -40,7 +40,7 @@ import {
   type OutdatedHostFiles,
 } from './upgrade-rollback.ts';
 import { reportFailedChecksAndGetExitCode, verifyCluster } from './verify-cluster.ts';
-import { recordRecovery } from './record-recovery.ts';
+import { findNewClusterId, recordRecovery } from './record-recovery.ts';
 
 export async function runRecovery(session: Session, planned: Recovery): Promise<0 | 1> {
   const { report, isLocal } = session;
@@ -129,6 +129,7 @@ export async function runRecovery(session: Session, planned: Recovery): Promise<
     detail: `${recovery.isResumed ? 'resumed ' : ''}on ${formatNameList(participants.map(({ name }) => name))}`,
     snapshot: summary.snapshot ?? undefined,
     revision: summary.revision ?? undefined,
+    recoveredEtcdCluster: findNewClusterId(firstParticipant.journal),
   });
   // The confirmation and the preparation may have taken a long time, during which an excluded member could have started.
   await requireOthersStopped();
