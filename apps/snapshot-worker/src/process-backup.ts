@@ -22,6 +22,7 @@ import {
   runWithCancellationCheck,
 } from '@etcd-kloset/platform';
 import { DelayedError, type Job } from 'bullmq';
+import { findTunnelFailure } from '@etcd-kloset/backup';
 import { isKlosetError, type KlosetError } from '@etcd-kloset/errors';
 import { NoSlotForLargeDatabase } from './backup-slots.ts';
 import { commitBackup } from './commit-backup.ts';
@@ -30,6 +31,7 @@ import { prioritizeCommit } from './queue-order.ts';
 import { readClusterAndStageChunks } from './read-cluster.ts';
 import { requestThroughStore } from './request-through-store.ts';
 import { requireWritableStore } from './require-writable-store.ts';
+import { delayForJoinJobs } from './wait-for-join-jobs.ts';
 
 /**
  * Commit errors after which the cluster must be read again, because the draft or its chunks are missing or
@@ -144,6 +146,8 @@ export async function cleanUpFailureAndPrepareRetry(run: BackupRun, error: unkno
   await discardStagedChunks(run);
   if (error instanceof NoSlotForLargeDatabase) return await delayLargeBackup(run);
   if (!isKlosetError(error)) return error;
+  const delay = await delayForJoinJobs(run, error);
+  if (delay !== undefined) return delay;
   if (UNREACHABLE.has(error.code)) await emitClusterUnreachableEvent(run, error);
   if (isStoreOutage(error)) return await delayJobForStoreOutage(run, error);
   const { job } = run;
@@ -158,7 +162,7 @@ export async function cleanUpFailureAndPrepareRetry(run: BackupRun, error: unkno
       outageSince: undefined,
     });
   }
-  return error;
+  return findTunnelFailure(error) ?? error;
 }
 
 /** Lets the backups behind this one pass, and lets another worker take it. The delay does not count against the job's attempts. */

@@ -8,6 +8,7 @@ import {
 import { draftSnapshot, type MakeSink, parseJoinedHostFiles, type SnapshotDraft } from '@etcd-kloset/backup';
 import {
   getActiveTraceparent,
+  hasTunnel,
   resolveAttachments,
   resolveConnection,
   traceFanOutJob,
@@ -21,6 +22,7 @@ import { stageDraft } from './commit-backup.ts';
 import { type BackupRun } from './context.ts';
 import { createInProcessSink, createStagingChunkSink } from './chunk-sinks.ts';
 import { type ProgressReporter, createProgressReporter } from './progress.ts';
+import { requireVerifiedWhileWaiting } from './wait-for-join-jobs.ts';
 import { getKeepForMs } from '@etcd-kloset/platform';
 
 /**
@@ -59,6 +61,7 @@ export async function readClusterAndStageChunks(
           waitForSlot,
           readStepSignal,
         );
+        if (hasTunnel(definition)) requireVerifiedWhileWaiting(run, draft);
         progressReporter.setStage('wait');
         await stageDraft(run, clusterByName(openedStore.store, openedStore.ring, cluster), draft, signal);
         metrics.streamBytes.add(draft.summary.bytes.stream);

@@ -21,7 +21,7 @@ groups:
         expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="etcd.unavailable"})
         labels: *severity
         annotations:
-          summary: 'The etcd of {{ $labels.cluster }} has lost its quorum, or does not answer'
+          summary: 'The etcd of {{ $labels.cluster }} has lost its quorum, does not answer, or is in an unknown state'
           description: *details
           runbook: docs/runbook.md#klosetetcdunavailable
 
@@ -198,6 +198,14 @@ groups:
           summary: 'The join job of {{ $labels.cluster }} does not report'
           description: *details
           runbook: docs/runbook.md#klosetjoinstopped
+
+      - alert: KlosetJoinOutdated
+        expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="join.outdated"})
+        labels: *severity
+        annotations:
+          summary: '{{ $labels.cluster }} needs the new manifest of the join job'
+          description: *details
+          runbook: docs/runbook.md#klosetjoinoutdated
 
       - alert: KlosetExpiring
         expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code=~"certificate.expiring|key.expiring|lock.expiring"})

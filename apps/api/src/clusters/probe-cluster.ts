@@ -32,7 +32,7 @@ export async function probeAndDiagnose(
   const view = {
     reachable: true,
     ...facts,
-    members: facts.members.map((member) => ({
+    members: facts.members.map(({ isSeenByPeers: _, ...member }) => ({
       ...member,
       clientUrls: [...member.clientUrls],
       peerUrls: [...member.peerUrls],

@@ -20,6 +20,7 @@ import {
   getEffectiveRpoSeconds,
   findScheduleMissesRpoWarning,
   haveDifferentBackupTargets,
+  needsNewJoinManifest,
   type RegisteredCluster,
   getActiveFollowSeconds,
   getActiveSchedule,
@@ -50,6 +51,14 @@ const LIST_TIMEOUT_MS = 1000;
 const STALE_MS = 15 * 60_000;
 /** The grace period before a drill is overdue, because the drill worker tests only one cluster of a store at a time. */
 const DRILL_DELAY_MS = 6 * 3_600_000;
+/** The hosts of a new cluster have this long to join, so that the services reach a majority of its members. */
+const JOIN_MS = 10 * MINUTE_MS;
+const FINDINGS_OF_PROBES = [
+  'etcd.unavailable',
+  'etcd.member-down',
+  'backup.blocked',
+  'join.stopped',
+] as const;
 
 /** Adds a cluster's definition and the live facts in Redis to its stored state. It does not judge whether they are problems. */
 @Injectable()
@@ -109,7 +118,7 @@ export class ClusterEvidenceService {
       // The API's findings expire in the store while no replica tests etcd, which does not end their problems.
       ...(!backsItselfUp(cluster) &&
         !this.etcdProbes.wasRecentlyTested(name) && {
-          undecided: [...(evidence.undecided ?? []), 'etcd.unavailable', 'backup.blocked'],
+          undecided: [...(evidence.undecided ?? []), ...FINDINGS_OF_PROBES],
         }),
       ...(reading === undefined && (!isEmpty || refusedObject !== undefined) && { backups: undefined }),
       refusedObject,
@@ -225,7 +234,10 @@ export class ClusterEvidenceService {
       ...(followSeconds !== undefined && {
         follower: lastRuns && {
           storedUntil: lastRuns.followed.get(name)?.until,
-          maxLagMs: computeLagThresholdSeconds(followSeconds) * 1000,
+          maxLagMs: Math.max(
+            computeLagThresholdSeconds(followSeconds) * 1000,
+            getJoinGraceMs(interruption?.error),
+          ),
           enabledAt: record?.continuousSince,
           expectedBy: 'definition',
           lastError: interruption && { ...interruption.error, at: interruption.at },
@@ -239,6 +251,14 @@ export class ClusterEvidenceService {
         ],
       }),
       joinConfirmedAt: cluster.join?.member === undefined ? undefined : record?.joinConfirmedAt,
+      outdatedJoin: this.#findOutdatedJoin(cluster),
+      recoveredAt: this.readings
+        .get(cluster)
+        .reading?.results.findLast(
+          (each) =>
+            each.type === 'restore' && each.detail.startsWith('recover:') && +each.time <= +now + MINUTE_MS,
+        )
+        ?.time.toISOString(),
       certificateExpiresAt: cluster.storedSecrets?.credentials?.certificateExpiresAt,
       certificateSource: findCertificateSource(cluster),
     };
@@ -300,6 +320,15 @@ export class ClusterEvidenceService {
     }
   }
 
+  #findOutdatedJoin(cluster: RegisteredCluster): ClusterEvidence['outdatedJoin'] {
+    const { join, portForward } = cluster;
+    const remedy = { apiUrl: this.boot.config.api.publicUrl, needsHandover: join === undefined };
+    if (needsNewJoinManifest(cluster))
+      return { ...remedy, cause: portForward === undefined ? 'credentials' : 'port-forward' };
+    const storeEpoch = this.readings.get(cluster).reading?.epoch ?? 0;
+    return (join?.keyEpoch ?? Infinity) < storeEpoch ? { ...remedy, cause: 'key' } : undefined;
+  }
+
   #findScheduleWarning(cluster: RegisteredCluster): string | undefined {
     const { objectiveSeconds } = cluster;
     const schedule = getActiveSchedule(cluster);
@@ -325,11 +354,15 @@ function findCertificateSource({
 
 /** The failure of a scheduled backup is no problem until a repetition has failed too, so that a restart of etcd is silent. */
 function awaitsRepetition(
-  { at, failingSince }: FailedBackup,
+  { at, failingSince, error }: FailedBackup,
   cluster: RegisteredCluster,
   snapshotTime = '',
 ): boolean {
   if (failingSince === undefined || getActiveSchedule(cluster) === undefined) return false;
   const since = failingSince > snapshotTime ? failingSince : snapshotTime;
-  return Date.parse(at) - Date.parse(since) < FAILURE_CONFIRMATION_MS;
+  return Date.parse(at) - Date.parse(since) < Math.max(FAILURE_CONFIRMATION_MS, getJoinGraceMs(error));
+}
+
+function getJoinGraceMs(error: Pick<FailedBackup['error'], 'code'> | undefined): number {
+  return error?.code === 'join.incomplete' ? JOIN_MS : 0;
 }

@@ -97,6 +97,26 @@ await describeWith(
       }
     });
 
+    it('warns of a dead member, but not of one that only the API cannot reach', async () => {
+      const etcd = await EtcdCluster.start({ members: 3 });
+      try {
+        await etcd.members[2]!.stop();
+        await addBackedUpCluster('degraded', { endpoints: etcd.endpoints.slice(0, 1), onlyEndpoints: true });
+        mock.timers.enable({ apis: ['Date'], now: Date.now() });
+        const causes = await until(
+          async () => {
+            mock.timers.tick(2000);
+            const { items } = (await call(api, 'listOpenProblems', 200)).body;
+            return items.flatMap(({ code, cause }) => (code === 'etcd.member-down' ? cause : []));
+          },
+          ({ length }) => length > 0,
+        );
+        expect(causes).toEqual([`The etcd member ${etcd.members[2]!.name} does not answer.`]);
+      } finally {
+        await etcd.stop();
+      }
+    });
+
     it('reports an etcd that it has never reached, and one that rejects the password', async () => {
       const [stopped, locked] = await Promise.all([EtcdCluster.start(), EtcdCluster.start({ auth: true })]);
       try {

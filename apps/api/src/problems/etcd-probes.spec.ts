@@ -24,12 +24,16 @@ async function runRounds(clusterCount: number): Promise<string[][]> {
   // A test begins with the definition, and ends at once without one.
   const registry = { getFromStore: (name: string) => Promise.resolve(void rounds.at(-1)!.push(name)) };
   const probes = Object.assign(new EtcdProbesService(), {
-    boot: { registry } as never,
+    boot: { registry, log: { debug: () => undefined } } as never,
     readings: { get: getReading } as never,
   }) as unknown as EtcdProbesService;
   while (rounds.length < 120) {
     rounds.push([]);
-    probes.startDueProbes(clusters, () => false, new AbortController().signal);
+    probes.startDueProbes(
+      clusters,
+      { isReported: () => false, onFinding: () => undefined },
+      new AbortController().signal,
+    );
     await nextTurn();
     mock.timers.tick(10_000);
   }

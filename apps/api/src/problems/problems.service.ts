@@ -98,6 +98,14 @@ export class ProblemsService extends BackgroundService {
         this.clusterEvidence.settleBackupFailures(this.#lastClusterEvidence),
       ),
     ];
+    let wakeTimer: NodeJS.Timeout | undefined;
+    // The delay lets failures share a round, and outlasts the cached results.
+    const wakeSoon = (): void => {
+      wakeTimer ??= setTimeout(() => {
+        wakeTimer = undefined;
+        this.#wake?.();
+      }, CACHE_MS).unref();
+    };
     const monitorLoop = ProblemMonitor.getOrCreate(this.boot).startLoop({
       deriveProblemList: (redis, previous) => this.#probeAndAssessAllClusters(redis, previous),
       standBy: (list) => this.#probeOwnAccess(list),
@@ -111,7 +119,7 @@ export class ProblemsService extends BackgroundService {
         for (const followUp of followUps) followUp.wake();
         this.etcdProbes.startDueProbes(
           this.clusterAccess.listLastKnown(),
-          (name) => this.#hasFailedBackupForEtcd(name),
+          { isReported: (name) => this.#hasFailedBackupForEtcd(name), onFinding: wakeSoon },
           this.boot.shutdownController.asked,
         );
       },
@@ -123,14 +131,8 @@ export class ProblemsService extends BackgroundService {
         store,
         ProblemMonitor.getOrCreate(this.boot).state.current?.list?.problems ?? [],
       );
-    let wakeTimer: NodeJS.Timeout | undefined;
     const stopListening = this.eventHub.listen(({ event }) => {
-      if (event.type !== 'backup.failed') return;
-      // The delay lets failures share a round, and outlasts the cached results.
-      wakeTimer ??= setTimeout(() => {
-        wakeTimer = undefined;
-        monitorLoop.wake();
-      }, CACHE_MS);
+      if (event.type === 'backup.failed') wakeSoon();
     });
     return [stopListening, () => clearTimeout(wakeTimer), monitorLoop, ...followUps];
   }

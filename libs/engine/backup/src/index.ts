@@ -24,6 +24,7 @@ export {
 export { describeNameTimeZone, type SnapshotTime } from './import/snapshot-time.ts';
 export { type FileOutcome, importFolder } from './import/import-folder.ts';
 export { storeChunksAndDraftRecord } from './stream-to-draft.ts';
+export { findTunnelFailure } from './probe/find-tunnel-failure.ts';
 export { type ClusterProbe, probeCluster } from './probe/probe-cluster.ts';
 export { probeForBackup } from './probe/probe-for-backup.ts';
 export { probeProofAndWatch } from './probe/probe-proof-and-watch.ts';

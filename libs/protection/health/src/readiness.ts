@@ -14,7 +14,7 @@ import {
 } from '@etcd-kloset/kloset';
 import * as z from 'zod';
 import { failureSchema } from './backup-failures.ts';
-import { isConfirmedObstacle, isEtcdOutage } from './problems/etcd-outage.ts';
+import { isConfirmedObstacle, isEtcdOutage, isStateUnknown } from './problems/etcd-outage.ts';
 import {
   type Failure,
   MEMBER_FAULTS,
@@ -54,6 +54,7 @@ const READINESS_ENTRY: JournalEntryType<Readiness> = {
           host: name,
           memberId: z.string().regex(/^[0-9a-f]{1,16}$/),
           fault: z.enum(MEMBER_FAULTS),
+          isConfirmed: z.literal(true).optional(),
           since: z.iso.datetime(),
           at: z.iso.datetime(),
         }),
@@ -121,7 +122,8 @@ export async function recordReadiness(
   if (obstacle === undefined) readyHosts.push(host);
   else {
     // A member without a quorum stops answering once it is restarted.
-    const loss = quorumLoss ?? (isEtcdOutage(obstacle) ? known?.quorumLoss : undefined);
+    const loss =
+      quorumLoss ?? (isEtcdOutage(obstacle) && !isStateUnknown(obstacle) ? known?.quorumLoss : undefined);
     const since = hasJustLostQuorum ? at : (known?.since ?? at);
     const found = { ...obstacle, host, since, at, ...(loss && { quorumLoss: loss }) };
     const isUnchanged =

@@ -4,9 +4,11 @@ import { requestBackup } from '@etcd-kloset/jobs';
 import { keys } from '@etcd-kloset/jobs/internal';
 import { type FailureRow } from './check-monitors.ts';
 import { HOUR_MS, type Installation, MINUTE_MS, WORKERS } from './installation.ts';
+import { JoinedCluster } from './joined-cluster.ts';
 
 const BROKEN_YAML = 'clusters: [\n';
 const NIGHTLY = { cron: '0 3 * * *' };
+const joinedClusters = new WeakMap<Installation, JoinedCluster>();
 
 const register = (site: Installation): Promise<unknown> =>
   site.call('PUT', '/v1/clusters/prod', {
@@ -102,17 +104,29 @@ const ROWS: readonly FailureRow[] = [
     },
   },
   {
-    title: 'the join job of a cluster has stopped',
+    title: 'no join job has confirmed the host files for hours',
     code: 'join.stopped',
+    options: () => ({ etcd: { tls: 'mutual' } }),
+    prepare: (site) => joinedClusters.set(site, new JoinedCluster(site)),
+    services: WORKERS,
+    async cause(site) {
+      await joinedClusters.get(site)!.join();
+      const confirmedAt = site.clock.now() - 7 * HOUR_MS;
+      const { client, prefix } = site.system.redis;
+      await client.hset(keys.schedule(prefix, 'join-confirmed'), 'prod', confirmedAt);
+    },
+    remedy: (site) => joinedClusters.get(site)!.applyManifest(),
+  },
+  {
+    title: 'a cluster has the join job of release 0.7',
+    code: 'join.outdated',
     prepare: (site) => site.configure((configuration) => (configuration.clusters = {})),
     async cause(site) {
       await register(site);
       await site.backUp();
       await site.call('PATCH', '/v1/clusters/prod', { join: { id: '0'.repeat(32), member: 'cp1' } });
-      const confirmedAt = site.clock.now() - 7 * HOUR_MS;
-      const { client, prefix } = site.system.redis;
-      await client.hset(keys.schedule(prefix, 'join-confirmed'), 'prod', confirmedAt);
     },
+    says: /join\/manifest\?cluster=prod.* \| kubectl apply -f -/,
     remedy: (site) => site.call('PATCH', '/v1/clusters/prod', { join: null }),
   },
   {

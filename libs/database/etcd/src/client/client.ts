@@ -56,6 +56,7 @@ import { encodeWatchRequest, WATCH_PATH } from './wire/watch-messages.ts';
 import {
   classifyV2Response,
   METRICS_PATH,
+  parseActivePeers,
   parseQuotaBytes,
   parseWriteTotals,
   V2_KEYS_PATH,
@@ -372,6 +373,12 @@ export class EtcdClient {
   async readQuotaBytes(member: Member): Promise<number | undefined> {
     const endpoint = await this.#directory.findEndpoint(member);
     return parseQuotaBytes(await endpoint.httpGet(METRICS_PATH, HTTP_TIMEOUT_MS));
+  }
+
+  /** Returns the ids of the members that this one is connected to, or undefined if its metrics cannot be read. */
+  async readActivePeers(member: Member): Promise<string[] | undefined> {
+    const endpoint = await this.#directory.findEndpoint(member);
+    return parseActivePeers(await endpoint.httpGet(METRICS_PATH, HTTP_TIMEOUT_MS));
   }
 
   /** Returns undefined if the member's metrics do not provide the totals before the timeout. */

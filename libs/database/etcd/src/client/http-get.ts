@@ -83,6 +83,14 @@ export function parseQuotaBytes(answer: HttpAnswer | undefined): number | undefi
   return Number.isSafeInteger(quotaBytes) && quotaBytes > 0 ? quotaBytes : undefined;
 }
 
+/** @returns the ids of the members to which this one has a Raft connection, or undefined if the answer has no metrics */
+export function parseActivePeers(answer: HttpAnswer | undefined): string[] | undefined {
+  // etcd sorts its metrics by name, so a truncated answer that has this one also has all peers.
+  if (answer?.body.includes('\netcd_server_has_leader ') !== true) return undefined;
+  const peers = answer.body.matchAll(/^etcd_network_active_peers\{.*Remote="(\w+)".*\} [1-9]/gm);
+  return Array.from(peers, ([, id]) => id!);
+}
+
 /** The puts that a member has applied since its start, and the size of their keys and values. */
 export interface WriteTotals {
   readonly count: number;

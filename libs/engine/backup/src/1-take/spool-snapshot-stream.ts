@@ -69,9 +69,12 @@ export async function spoolSnapshotStream(options: TakeStreamOptions): Promise<T
   ]);
   warnAboutSkippedMembers(options, rankedMembers);
   const isPreferred = ({ member }: RankedMember): number => Number(preferredMemberIds.includes(member.id));
+  // Without a quorum, no member can catch up, so the one with the newest data is read.
+  const getLead = ({ status }: RankedMember): number =>
+    minimumRevision === undefined ? Number(status?.revision ?? 0) : 0;
   const candidateMembers = rankedMembers
     .filter(({ exclusionReason }) => exclusionReason === undefined)
-    .sort((a, b) => isPreferred(b) - isPreferred(a));
+    .sort((a, b) => isPreferred(b) - isPreferred(a) || getLead(b) - getLead(a));
   await options.beforeReading?.(candidateMembers[0]?.status?.dbSize ?? 0);
   const failures: unknown[] = [];
   for (const source of candidateMembers) {

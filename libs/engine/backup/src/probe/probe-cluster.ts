@@ -40,6 +40,8 @@ interface MemberProbe {
   readonly status: MemberHealth | undefined;
   /** Why the member did not answer. */
   readonly error: ProbeError | undefined;
+  /** For a member that did not answer: whether another member is connected to it. Undefined if that is unknown. */
+  readonly isSeenByPeers?: boolean | undefined;
   readonly alarms: readonly Alarm['type'][];
 }
 
@@ -98,15 +100,21 @@ async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
     members.map(async (member) => ({ member, status: await catchEtcdError(client.status(member)) })),
   );
   const activeAlarms = alarmsOrError instanceof EtcdError ? undefined : alarmsOrError;
+  // A successful read of either the revision or the alarms proves a quorum. One is enough, because this user may not
+  // be permitted to read the revision.
+  const quorum = !(revision instanceof EtcdError) || !(alarmsOrError instanceof EtcdError);
+  const answering = memberStatuses.flatMap(({ member, status }) =>
+    status instanceof EtcdError ? [] : member,
+  );
+  const activePeers =
+    quorum && answering.length < members.length ? await readActivePeers(client, answering) : undefined;
   return {
     clusterId: client.clusterId,
-    // A successful read of either the revision or the alarms proves a quorum. One is enough, because this user may not
-    // be permitted to read the revision.
-    quorum: !(revision instanceof EtcdError) || !(alarmsOrError instanceof EtcdError),
+    quorum,
     revision: revision instanceof EtcdError ? undefined : Number(revision),
     leader: findLeader(memberStatuses.map(({ status }) => status)),
     members: memberStatuses
-      .map(({ member, status }) => toMemberProbe(member, status, activeAlarms ?? []))
+      .map(({ member, status }) => toMemberProbe(member, status, activeAlarms ?? [], activePeers))
       .sort((a, b) => (a.name < b.name || (a.name === b.name && a.id < b.id) ? -1 : 1)),
     alarms: activeAlarms,
     errors: [revision, alarmsOrError].filter((each) => each instanceof EtcdError).map(toProbeError),
@@ -116,6 +124,16 @@ async function probeWithClient(client: EtcdClient): Promise<ClusterProbe> {
         ? rootPermissionCheckResult
         : undefined,
   };
+}
+
+/** @returns the ids that any of the members is connected to, or undefined if none of them serves its metrics */
+async function readActivePeers(
+  client: EtcdClient,
+  members: readonly Member[],
+): Promise<string[] | undefined> {
+  const answers = await Promise.all(members.map((member) => catchEtcdError(client.readActivePeers(member))));
+  const lists = answers.filter((answer) => Array.isArray(answer));
+  return lists.length === 0 ? undefined : lists.flat();
 }
 
 async function catchEtcdError<Value>(request: Promise<Value>): Promise<Value | EtcdError> {
@@ -131,6 +149,7 @@ function toMemberProbe(
   { id, name, isLearner, clientUrls, peerUrls }: Member,
   status: MemberStatus | EtcdError,
   alarms: readonly Alarm[],
+  activePeers: readonly string[] | undefined,
 ): MemberProbe {
   const hasFailed = status instanceof EtcdError;
   return {
@@ -141,6 +160,7 @@ function toMemberProbe(
     peerUrls,
     status: hasFailed ? undefined : toMemberHealth(status),
     error: hasFailed ? toProbeError(status) : undefined,
+    isSeenByPeers: hasFailed ? activePeers?.includes(id) : undefined,
     // An alarm with member id 0 applies to all members.
     alarms: alarms.filter(({ memberId }) => memberId === id || memberId === '0').map(({ type }) => type),
   };

@@ -43,6 +43,7 @@ const CLUSTERS: Record<string, Partial<ClusterEvidence>> = {
   old: { policy: { rpoMs: 1, warnDrillAgeMs: 1 }, certificateExpiresAt: ago(1), lacksHostFiles: true },
   encrypted: { missingEncryptionKeys: ['key1 (aescbc)'] },
   joined: { joinConfirmedAt: ago(24 * 60) },
+  forwarded: { outdatedJoin: { cause: 'port-forward', needsHandover: true, apiUrl: undefined } },
   due: { policy: { warnAgeMs: 1 }, drill: { time: ago(1), passed: false }, damageFoundAt: ago(1) },
   log: { changeLog: { unusable: 'gap', mismatch: 'hash' }, follower: { storedUntil: ago(9), maxLagMs: 1 } },
   held: {

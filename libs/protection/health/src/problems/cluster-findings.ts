@@ -7,7 +7,7 @@ import {
   SKEW_MS,
 } from '@etcd-kloset/kloset';
 import { isDeletionConfirmedAsKeyLoss } from '@etcd-kloset/retention';
-import { formatDuration, HOUR_MS } from '@etcd-kloset/timing';
+import { formatDuration } from '@etcd-kloset/timing';
 import { findBackupProblems } from './backup-findings.ts';
 import { listTopFolders } from './top-folders.ts';
 import { findCertificateProblems } from './certificate-findings.ts';
@@ -19,19 +19,17 @@ import {
   type MassDeletionEvidence,
   showsCorruptMember,
 } from './evidence.ts';
-import { isFailureOfEtcd } from './etcd-outage.ts';
+import { API_REPORTER, findEtcdOutage, isFailureOfEtcd, isStateUnknown } from './etcd-outage.ts';
 import { findFailureReason, showsDamage, withLastError } from './failure-reasons.ts';
 import { findVersionProblem } from './host-file-versions.ts';
 import { buildEncryptionKeysFinding } from './encryption-keys.ts';
 import { buildHostFilesFinding } from './host-files.ts';
+import { findJoinProblems } from './join-findings.ts';
 import { asSentence, type Finding, formatTruncatedList, REFUSED_OBJECT_REMEDY } from './problem.ts';
 import { findPolicyProblems } from './policy-violations.ts';
 import { findReadinessProblems } from './readiness-findings.ts';
 import { withTampering } from './tampering.ts';
 import { findHoldProblems } from './hold-findings.ts';
-
-/** A join job may run only once an hour from cron, and another host takes over from a silent one after half of this time. */
-const JOIN_SILENCE_WARNING_MS = 6 * HOUR_MS;
 
 /** Within this time after a host's backup has failed, another host of the cluster has tried it too. */
 const TAKEOVER_MS = 15 * 60_000;
@@ -41,7 +39,7 @@ export function findClusterProblems(cluster: ClusterEvidence, now: Date): Iterab
 }
 
 function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Finding> {
-  const { backups, lastFailure, massDeletions = [] } = cluster;
+  const { backups, massDeletions = [] } = cluster;
   if (cluster.droppedAt !== undefined)
     yield {
       code: 'cluster.left-out',
@@ -64,25 +62,38 @@ function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Find
       cause: cluster.readError!,
       remedy: "Ask the store's owner for a new key.",
     };
-  if (lastFailure !== undefined && !isCoveredBySuspension(cluster.policy, lastFailure.at))
-    yield {
-      code: 'backup.failed',
-      ...((cluster.policy.hostCount ?? 1) > 1 &&
-        +now - Date.parse(lastFailure.at) < TAKEOVER_MS && { severity: 'error' }),
-      since: lastFailure.at,
-      reason: findFailureReason(lastFailure),
-      cause: `The last backup failed: ${asSentence(lastFailure.message)}`,
-      remedy: lastFailure.advice ?? 'Retry the backup.',
-      action: 'back-up',
-      hasOwnCause: isFailureOfEtcd(lastFailure),
-    };
-  if (cluster.policy.isSuspended !== true) yield* findReadinessProblems(cluster, now);
+  // Without a route to etcd, `join.outdated` says all that a failure could.
+  if (cluster.outdatedJoin?.cause !== 'port-forward') {
+    yield* findBackupFailure(cluster, now);
+    if (cluster.policy.isSuspended !== true) yield* findReadinessProblems(cluster, now);
+  }
   if (backups !== undefined) yield* findBackupProblems(cluster, backups, now);
   yield* massDeletions.map(buildMassDeletionFinding);
   yield* findChangeLogProblems(cluster, now);
   yield* findMaintenanceProblems(cluster, cluster.policy, now);
   yield* findPolicyProblems(cluster.policyViolations);
   yield* findSetupProblems(cluster, now);
+}
+
+function* findBackupFailure(
+  { lastFailure, policy, backups }: ClusterEvidence,
+  now: Date,
+): Generator<Finding> {
+  if (lastFailure === undefined || isCoveredBySuspension(policy, lastFailure.at)) return;
+  const since = lastFailure.at;
+  // A later finding of the API has the same id, and replaces this one.
+  yield isStateUnknown(lastFailure)
+    ? findEtcdOutage([{ ...lastFailure, host: API_REPORTER, since }], backups?.latest?.memberNames)!
+    : {
+        code: 'backup.failed',
+        ...((policy.hostCount ?? 1) > 1 && +now - Date.parse(since) < TAKEOVER_MS && { severity: 'error' }),
+        since,
+        reason: findFailureReason(lastFailure),
+        cause: `The last backup failed: ${asSentence(lastFailure.message)}`,
+        remedy: lastFailure.advice ?? 'Retry the backup.',
+        action: 'back-up',
+        hasOwnCause: isFailureOfEtcd(lastFailure),
+      };
 }
 
 /** Whether a failure to reach etcd at this time is no problem, because the cluster is suspended or has been resumed since. */
@@ -329,20 +340,7 @@ function* findSetupProblems(cluster: ClusterEvidence, now: Date): Generator<Find
     hostFileVersions && backups?.latest && findVersionProblem(hostFileVersions, backups.latest.time);
   if (lacksHostFiles === true) yield buildHostFilesFinding(policy.hostCount !== undefined);
   else if (versionProblem !== undefined) yield versionProblem;
-  const { joinConfirmedAt } = cluster;
-  const isLongAgo = (time: string): boolean => +now - Date.parse(time) > JOIN_SILENCE_WARNING_MS;
-  // The job cannot run while its cluster is stopped.
-  if (
-    joinConfirmedAt !== undefined &&
-    policy.isSuspended !== true &&
-    [joinConfirmedAt, policy.resumedAt ?? joinConfirmedAt].every(isLongAgo)
-  )
-    yield {
-      code: 'join.stopped',
-      cause: `The cluster's join job has completed no round since ${formatTime(joinConfirmedAt)}, so its endpoints, credentials and host files may be out of date.`,
-      remedy:
-        'Read the log of the job in that cluster: `kubectl -n kube-system logs -l app.kubernetes.io/name=etcd-kloset-join --prefix`.',
-    };
+  yield* findJoinProblems(cluster, now);
   if (policy.scheduleWarning !== undefined)
     yield {
       code: 'schedule.too-slow',

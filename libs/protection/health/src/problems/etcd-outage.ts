@@ -1,6 +1,7 @@
 /* The rule that reports etcd itself as the cause when no host can take a backup. */
-import { type Failure, type QuorumLoss, type Readiness } from './evidence.ts';
+import { type BackupEvidence, type Failure, type QuorumLoss, type Readiness } from './evidence.ts';
 import { findFailureReason } from './failure-reasons.ts';
+import { JOIN_LOG_COMMAND } from './join-findings.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
 type Obstacle = Readiness['obstacles'][number];
@@ -17,12 +18,26 @@ export const API_REPORTER = 'the API';
 const RECOVER_HINT =
   '`recover` first inspects the hosts and recommends a remedy, and asks before it changes anything.';
 
-/** With port-forwarding, a lost quorum shows only as these errors, because the API server itself depends on etcd. */
-const API_SERVER_OUTAGE_CODES = ['etcd.api-server-unreachable', 'etcd.api-server-without-etcd'];
+/** Whether the join jobs are silent. The API and the workers report that only after a restart of the relay would have ended. */
+export function isStateUnknown({ code }: Pick<Failure, 'code'>): boolean {
+  return code === 'etcd.job-disconnected';
+}
 
-/** Whether an error means that etcd serves nobody, as opposed to rejecting one client. */
-export function isEtcdOutage({ code }: Pick<Failure, 'code'>): boolean {
-  return ['etcd.no-leader', 'etcd.unreachable', 'etcd.timeout', ...API_SERVER_OUTAGE_CODES].includes(code);
+/** Whether an error means that etcd may serve nobody, as opposed to rejecting one client. */
+export function isEtcdOutage(failure: Pick<Failure, 'code'>): boolean {
+  return (
+    ['etcd.no-leader', 'etcd.unreachable', 'etcd.timeout'].includes(failure.code) || isStateUnknown(failure)
+  );
+}
+
+/** Whether a backup since this time has found etcd working. The snapshot of a member without a quorum does not count. */
+export function hasWorkedSince(
+  since: string,
+  backups: Partial<Pick<BackupEvidence, 'latest' | 'restorable'>> | undefined,
+): boolean {
+  return [backups?.latest, backups?.restorable].some(
+    (snapshot) => snapshot !== undefined && snapshot.time >= since && snapshot.lackedQuorum !== true,
+  );
 }
 
 export function isFailureOfEtcd({ code }: Pick<Failure, 'code'>): boolean {
@@ -30,7 +45,8 @@ export function isFailureOfEtcd({ code }: Pick<Failure, 'code'>): boolean {
 }
 
 /** Whether a later test has confirmed an obstacle. The hosts confirm only a lost quorum, and let other findings settle. */
-export function isConfirmedObstacle({ host, quorumLoss, since, at }: Obstacle): boolean {
+export function isConfirmedObstacle({ code, host, quorumLoss, since, at }: Obstacle): boolean {
+  if (isStateUnknown({ code })) return true;
   const lastedMs = Date.parse(at) - Date.parse(since);
   if (quorumLoss !== undefined) return lastedMs >= QUORUM_CONFIRMATION_MS;
   return host === API_REPORTER && lastedMs >= FAILURE_CONFIRMATION_MS;
@@ -62,12 +78,13 @@ export function findEtcdOutage(
       isConfirmed: obstacles.some(isConfirmedObstacle) || undefined,
     };
   const newest = obstacles[0]!;
-  if (API_SERVER_OUTAGE_CODES.includes(newest.code))
+  if (isStateUnknown(newest))
     return {
       ...outage,
-      reason: findFailureReason(newest),
-      cause: `${asSentence(newest.message)} The services reach etcd only through this API server, so they cannot tell whether etcd has a quorum.${knownMembers}`,
-      remedy: `Check the API server and etcd on the control-plane hosts, and the network that leads to them. ${RECOVER_HINT}`,
+      reason: 'state unknown',
+      cause: `The cluster's join jobs are not connected, so the state of etcd is unknown, and nothing is backed up. The hosts may be down or cut off, or etcd may have lost its data, which also removes the jobs.${knownMembers}`,
+      remedy: `If the cluster works, read the log of its jobs with \`${JOIN_LOG_COMMAND}\`. A backup starts once they connect, and ends this problem. Otherwise recover the cluster. ${RECOVER_HINT}`,
+      isConfirmed: true,
     };
   const hosts = formatTruncatedList(obstacles.map(({ host }) => host).sort());
   return {

@@ -97,6 +97,10 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
   readonly certificateSource?: CertificateSource | undefined;
   /** When the join job last confirmed the connection and the host files, if the cluster has such a job. */
   readonly joinConfirmedAt?: string | undefined;
+  /** Set if the cluster needs the current manifest of the join job. */
+  readonly outdatedJoin?: OutdatedJoin | undefined;
+  /** When `recover` last began to change the cluster's hosts, if that was recently. */
+  readonly recoveredAt?: string | undefined;
   readonly lacksHostFiles?: boolean | undefined;
   /** The keys with which Kubernetes has encrypted values, and whose configuration no backup has. */
   readonly missingEncryptionKeys?: readonly string[] | undefined;
@@ -106,13 +110,28 @@ export interface ClusterEvidence extends PartialEvidence, MaintenanceEvidence {
 /** Where the backups get their client certificate. The store shows only that it is one of the `services`' sources. */
 export type CertificateSource = 'host' | 'services' | 'file' | 'stored-copy' | 'secret' | 'join-job';
 
-export const MEMBER_FAULTS = ['down', 'not-installed', 'departed'] as const;
+export interface OutdatedJoin {
+  /**
+   * - `port-forward`: the services have no route to the cluster any more.
+   * - `credentials`: an earlier join job has sent credentials, with which the services still back up the cluster.
+   * - `key`: a rotation has replaced the key that the manifest pins for the host files.
+   */
+  readonly cause: 'port-forward' | 'credentials' | 'key';
+  /** No join job owns the cluster's name yet. */
+  readonly needsHandover: boolean;
+  readonly apiUrl: string | undefined;
+}
 
-/** A difference between etcd's working members and the hosts that have an installation. */
+/** With `no-job`, the member runs, but the services cannot reach it through a join job. */
+export const MEMBER_FAULTS = ['down', 'not-installed', 'departed', 'no-job'] as const;
+
+/** A difference between etcd's working members and the hosts that have an installation or a join job. */
 export interface MemberFault {
   readonly host: string;
   readonly memberId: string;
   readonly fault: (typeof MEMBER_FAULTS)[number];
+  /** The reporter has waited for the fault to last, so it needs no settling time. */
+  readonly isConfirmed?: true | undefined;
 }
 
 /** What a test has found if no member that answers has a leader. */
@@ -163,7 +182,8 @@ export interface BackupEvidence {
   readonly latest: SnapshotEvidence | undefined;
   /** The newest snapshot that counts towards the RPO and has all its objects. */
   readonly restorable:
-    | (Pick<SnapshotEvidence, 'id' | 'time' | 'isImport'> & Partial<Pick<SnapshotEvidence, 'proof'>>)
+    | (Pick<SnapshotEvidence, 'id' | 'time' | 'isImport'> &
+        Partial<Pick<SnapshotEvidence, 'proof' | 'lackedQuorum'>>)
     | undefined;
   /** Ids of snapshots newer than `restorable` that would count towards the RPO, but have lost objects. */
   readonly incomplete: readonly string[];
@@ -224,6 +244,7 @@ export interface SnapshotEvidence extends Pick<
   'id' | 'time' | 'proof' | 'proofReason' | 'lastUnambiguousId'
 > {
   readonly isImport: boolean;
+  readonly lackedQuorum?: true | undefined;
   readonly memberNames?: readonly string[] | undefined;
   /** The members whose data differs from that of the majority, which has verified the snapshot. */
   readonly outvotedMembers?: readonly string[] | undefined;
@@ -242,6 +263,7 @@ export function toSnapshotEvidence(summary: SnapshotSummary): SnapshotEvidence {
     proofReason,
     lastUnambiguousId,
     isImport: isIntactDecodedImport(summary),
+    lackedQuorum: etcd.lackedQuorum,
     memberNames: etcd.members.map(({ name }) => name),
     outvotedMembers: listOutvotedMembers(summary),
     alarms: [...new Set(etcd.alarms.map(({ alarm }) => alarm))],

@@ -11,7 +11,10 @@ export * from './evidence.ts';
 export {
   API_REPORTER,
   FAILURE_CONFIRMATION_MS,
+  hasWorkedSince,
+  isConfirmedObstacle,
   isFailureOfEtcd,
+  isStateUnknown,
   QUORUM_CONFIRMATION_MS,
 } from './etcd-outage.ts';
 export {

@@ -106,9 +106,9 @@ function isPossibleCauseOf(
   const cluster = clustersByName.get(problem.clusters[0] ?? '');
   if (!PROBLEM_KINDS[cause.code].explains?.includes(problem.code) || !affects(cause, candidate, cluster))
     return false;
-  // While another host can back up, a blocked host explains no other problem.
-  const isTakenOver = cause.code === 'backup.blocked' && cause.severity === 'warning';
-  if (isTakenOver && previousProblem?.causedBy !== cause.id) return false;
+  // While the cluster is still backed up, a blocked host or an outdated join job explains no other problem.
+  const isBackedUp = ['backup.blocked', 'join.outdated'].includes(cause.code) && cause.severity === 'warning';
+  if (isBackedUp && previousProblem?.causedBy !== cause.id) return false;
   if (cause.endedAt === undefined) return true;
   const outageEndedAtMs = Date.parse(cause.endedAt);
   const wasExplained = previousProblem?.causedBy === cause.id;

@@ -1,5 +1,11 @@
 import { type KeyLoss } from '@etcd-kloset/kloset';
-import { type ClusterEvidence, type Evidence, type ServiceEvidence, type StoreEvidence } from './evidence.ts';
+import {
+  type ClusterEvidence,
+  type Evidence,
+  type OutdatedJoin,
+  type ServiceEvidence,
+  type StoreEvidence,
+} from './evidence.ts';
 import { assessHealth, getRpoState, listProblemMetricSamples } from './health.ts';
 import { listUnloggedDeletions } from './key-loss-evidence.ts';
 import { listIncidents } from './link-causes.ts';
@@ -227,6 +233,39 @@ describe("the API's test of etcd", () => {
     expect(derive(9, [cluster('a', 2, failing(8))])).toEqual([]);
   });
 
+  it('is not disproved by the snapshot of a member without a quorum, and explains that snapshot', () => {
+    const { backups, ...rest } = cluster('a', 0, failing(8));
+    const survivor = { ...backups!.latest!, time: at(2), lackedQuorum: true } as const;
+    for (const saved of [
+      { latest: survivor, restorable: survivor },
+      { latest: { ...survivor, proof: 'unproven' as const } },
+    ])
+      expect(derive(9, [{ ...rest, backups: { ...backups!, ...saved } }])).toEqual(['etcd.unavailable a']);
+  });
+
+  it('and a backup that found the join jobs silent are one problem, which leads to `recover`', () => {
+    const lastFailure = { code: 'etcd.job-disconnected', message: 'No.', at: at(4) };
+    for (const facts of [{ lastFailure }, { lastFailure, ...failing(1, lastFailure.code) }]) {
+      expect(derive(5, [cluster('a', 0, facts)])).toEqual(['etcd.unavailable a']);
+      expect(list!.problems).toMatchObject([{ reason: 'state unknown' }]);
+    }
+  });
+
+  it.each([
+    ['during a recovery', 9, 0, []],
+    ['once a recovery has taken too long', 16, 0, ['etcd.unavailable a']],
+    ['after the first backup of the recovered cluster', 9, 0.75, ['etcd.unavailable a']],
+  ])('opens no problem only %s', (_, minute, backupMinute, incidents) => {
+    const facts = { ...failing(minute), recoveredAt: at(0.5), policy: { rpoMs: 60 * MINUTE } };
+    expect(derive(minute, [cluster('a', backupMinute, facts)])).toEqual(incidents);
+  });
+
+  it('keeps its problem open during a recovery', () => {
+    expect(derive(5, [cluster('a', 0, failing(5))])).toEqual(['etcd.unavailable a']);
+    derive(7, [cluster('a', 0, { ...failing(7), recoveredAt: at(6) })]);
+    expect(health('a').status).toBe('unhealthy');
+  });
+
   it('names rejected credentials, and explains the lag of the follower', () => {
     const follower = { storedUntil: at(1), maxLagMs: 5 * MINUTE };
     expect(derive(7, [cluster('a', 0, { ...failing(3, 'etcd.auth'), follower })])).toEqual([
@@ -236,6 +275,31 @@ describe("the API's test of etcd", () => {
       reason: 'etcd rejects the credentials',
       remedy: 'Correct it.',
     });
+  });
+});
+
+describe('an outdated join manifest', () => {
+  const outdated = (cause: OutdatedJoin['cause'], needsHandover = false): Partial<ClusterEvidence> => ({
+    outdatedJoin: { cause, needsHandover, apiUrl: 'https://api.example/' },
+    joinConfirmedAt: at(-600),
+  });
+
+  it('is the only incident of a cluster that it leaves without backups', () => {
+    const facts = {
+      ...outdated('port-forward', true),
+      lastFailure: { code: 'join.outdated', message: 'No.', at: at(4) },
+      follower: { storedUntil: at(1), maxLagMs: MINUTE },
+    };
+    expect(derive(20, [cluster('a', 0, facts)])).toEqual(['join.outdated a']);
+    expect(health('a').problems[0]!.remedy).toMatch(
+      /api\.example\/v1\/join\/manifest\?cluster=a' \| kubectl apply -f -`.*PATCH .*api\.example\/v1\/clusters\/a`/,
+    );
+  });
+
+  it.each(['credentials', 'key'] as const)('is a warning that hides no missed RPO: %s', (cause) => {
+    expect(derive(1, [cluster('a', 0, outdated(cause))])).toEqual(['join.outdated a']);
+    expect(health('a').status).toBe('healthy');
+    expect(derive(20, [cluster('a', 0, outdated(cause))])).toEqual(['backup.too-old a', 'join.outdated a']);
   });
 });
 

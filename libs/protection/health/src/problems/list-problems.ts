@@ -13,6 +13,7 @@ import {
   isCoveredBySuspension,
   isDeletionClosed,
 } from './cluster-findings.ts';
+import { hasWorkedSince } from './etcd-outage.ts';
 import { type ClusterEvidence, type Evidence } from './evidence.ts';
 import { findServiceProblems, findStoreProblems } from './installation-findings.ts';
 import { type Candidate, linkProblemsToCauses } from './link-causes.ts';
@@ -195,11 +196,30 @@ function isAboutCluster({ id, store = '', code }: Problem): boolean {
 /** A cluster without an RPO of its own has this long for its first backup. */
 const FIRST_BACKUP_MS = 3_600_000;
 
-/** Why a finding is not yet a problem for a cluster that was just added or resumed. */
+/** A recovery has this long to start etcd and its join jobs again, unless a backup shows sooner that it has ended. */
+const RECOVERY_MS = 15 * 60_000;
+/** What a recovery causes while etcd is stopped, and while new hosts take over the cluster's name. */
+const EFFECTS_OF_RECOVERY: readonly ProblemCode[] = [
+  'etcd.unavailable',
+  'etcd.member-down',
+  'backup.blocked',
+  'backup.failed',
+  'backup.unverified',
+  'change-log.lagging',
+  'join.stopped',
+];
+
+/** Why a finding is not yet a problem for a cluster that was just added, resumed or recovered. */
 function findGracePeriodReason({ code }: Finding, cluster: ClusterEvidence, now: Date): string | undefined {
-  const { policy, backups, lastFailure, follower } = cluster;
+  const { policy, backups, lastFailure, follower, recoveredAt } = cluster;
   const isWithinGracePeriod = (since: string | undefined, ms: number): boolean =>
     since !== undefined && +now - Date.parse(since) <= ms;
+  if (
+    EFFECTS_OF_RECOVERY.includes(code) &&
+    isWithinGracePeriod(recoveredAt, RECOVERY_MS) &&
+    !hasWorkedSince(recoveredAt!, { restorable: backups?.restorable })
+  )
+    return 'The cluster is being recovered, and has no new backup yet.';
   if (
     code === 'change-log.lagging' &&
     [follower?.enabledAt, policy.resumedAt].some((since) => isWithinGracePeriod(since, follower!.maxLagMs))

@@ -101,8 +101,12 @@ export const PROBLEM_KINDS = {
   'cluster.left-out': defineProblemKind('critical', 'Cluster is not backed up as defined', OVERDUE, {
     explains: [...LATE_BACKUPS, 'change-log.lagging'],
   }),
-  'etcd.unavailable': defineProblemKind('critical', 'etcd unavailable', ['backup.failed'], {
+  'join.outdated': defineProblemKind('warning', 'Cluster needs the new join manifest', ['backup.failed'], {
     explains: MISSED_BACKUPS,
+    awaitsCatchUp: true,
+  }),
+  'etcd.unavailable': defineProblemKind('critical', 'etcd unavailable', ['backup.failed'], {
+    explains: [...MISSED_BACKUPS, 'join.stopped'],
     awaitsCatchUp: true,
   }),
   'backup.blocked': defineProblemKind('critical', 'Next backup would fail', ['backup.failed'], {

@@ -74,7 +74,7 @@ export interface UnconfirmedCluster {
   readonly cluster: string;
   readonly status: 'unknown' | 'starting';
   readonly reason: string;
-  /** The problems that are not open yet, only because the cluster was just added or resumed. */
+  /** The problems that are not open yet, only because the cluster was just added, resumed or recovered. */
   readonly postponed?: readonly ProblemCode[] | undefined;
 }
 

@@ -2,9 +2,10 @@
 import { suggestCommand, toHostCommand } from '@etcd-kloset/errors';
 import { SKEW_MS } from '@etcd-kloset/kloset';
 import { MINUTE_MS } from '@etcd-kloset/timing';
-import { API_REPORTER, findEtcdOutage, isConfirmedObstacle } from './etcd-outage.ts';
+import { API_REPORTER, findEtcdOutage, hasWorkedSince, isConfirmedObstacle } from './etcd-outage.ts';
 import { findFailureReason } from './failure-reasons.ts';
 import { type ClusterEvidence, type Readiness } from './evidence.ts';
+import { JOIN_LOG_COMMAND } from './join-findings.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
 /** A finding that its host has not repeated expires, because the host may have been removed. */
@@ -79,11 +80,12 @@ export function* findReadinessProblems(
     host === API_REPORTER ? 'ofApi' : 'ofHosts',
   );
   // The API may lack a route that the workers have, so a backup since the first failed test disproves its finding.
-  yield* ofApi
-    .filter(({ since }) => since > (backups?.restorable?.time ?? ''))
+  const apiFindings = ofApi
+    .filter(({ since }) => !hasWorkedSince(since, backups))
     .map((obstacle) => buildApiFinding(obstacle, backups?.latest?.memberNames));
+  yield* apiFindings;
   const { common, separate, readyHosts } = groupObstacles({ ...current, obstacles: ofHosts });
-  let outage: Finding | undefined;
+  let outage = apiFindings.find(({ code }) => code === 'etcd.unavailable');
   if (common.length > 0) {
     const hasBackupSince = common.every(({ at }) => at < (backups?.restorable?.time ?? ''));
     outage = hasBackupSince ? undefined : findEtcdOutage(common, backups?.latest?.memberNames);
@@ -129,8 +131,9 @@ function buildMemberFinding({
   memberId,
   fault,
   since,
+  isConfirmed,
 }: NonNullable<Readiness['members']>[number]): Finding {
-  const place = { subject: host, since };
+  const place = { subject: host, since, isConfirmed };
   const acknowledgement = `${fault}/${memberId}`;
   const acknowledge = suggestCommand('confirm', [acknowledgement]);
   switch (fault) {
@@ -140,6 +143,13 @@ function buildMemberFinding({
         code: 'etcd.member-down',
         cause: `The etcd member ${host} does not answer.`,
         remedy: `If a recovery is running, wait for its end. Otherwise start the member's host and etcd. If the host is permanently lost, run \`etcdctl member remove ${memberId}\`, which needs a quorum.`,
+      };
+    case 'no-job':
+      return {
+        ...place,
+        code: 'join.stopped',
+        cause: `The etcd member ${host} runs, but the services cannot reach it through its join job. It verifies no backup, and its data could not be saved after a loss of the quorum.`,
+        remedy: `Read the log of the job on that host: \`${JOIN_LOG_COMMAND}\`.`,
       };
     case 'not-installed':
       return {

@@ -193,7 +193,7 @@ export const apiSchema = z
     bodyLimit: byteSizeSchema('1KiB', '10MiB')
       .prefault('256KiB')
       .meta({ description: 'The maximum size of a request body.' }),
-    storeScan: durationSchema('10s', '1d').prefault('1m').meta({
+    storeScan: durationSchema('2s', '1d').prefault('1m').meta({
       description: 'How often stores are scanned for snapshots from other programs, such as the CLI.',
     }),
     storeListings: integerSchema(1, 1_000_000).prefault(5).meta({

@@ -1,0 +1,74 @@
+import path from 'node:path';
+import { newApiKey } from '@etcd-kloset/platform';
+import { JoinJob, readJoinVariables } from '../hosts/join-job.ts';
+import { generateServiceAccountKey, KubeadmHost } from '../hosts/kubeadm-host.ts';
+import { type Installation } from './installation.ts';
+
+const JOIN_KEY = newApiKey('fleet');
+
+/** The installation's etcd as the cluster `prod` of a join key, with a real join job for each member. etcd needs mutual TLS. */
+export class JoinedCluster {
+  readonly #site: Installation;
+  readonly #hosts: readonly KubeadmHost[];
+  readonly #jobs = new Map<number, JoinJob>();
+  #variables: NodeJS.ProcessEnv | undefined;
+
+  /** Replaces the configured cluster with a join key, so it must be called before the services start. */
+  constructor(site: Installation) {
+    const { etcd, folder } = site;
+    const serviceAccountKey = generateServiceAccountKey();
+    this.#site = site;
+    this.#hosts = etcd.members.map(
+      (member) =>
+        new KubeadmHost(path.join(folder, member.name), {
+          etcd,
+          member,
+          serviceAccountKey,
+          clusterName: 'prod',
+        }),
+    );
+    const joinKey = {
+      name: 'fleet',
+      hash: JOIN_KEY.hash,
+      store: 'main',
+      image: 'etcd-kloset',
+      schedule: { cron: `0 ${(new Date().getUTCHours() + 12) % 24} * * *` },
+      rpo: '3d',
+      labels: { environment: 'production' },
+    };
+    site.configure((configuration) => {
+      configuration.clusters = {};
+      Object.assign(configuration.api, { publicUrl: 'https://backups.example.net', joinKeys: [joinKey] });
+    });
+    site.own({ stop: () => this.stopJobs() });
+  }
+
+  /** Starts all jobs, and waits for the backups that they cause. */
+  async join(): Promise<void> {
+    await Promise.all((await this.startJobs()).map((job) => job.completeRound()));
+    await this.#site.until('the cluster is backed up', async () => {
+      const { health, running } = (await this.#site.readCluster()).status;
+      return health.status === 'healthy' && running === undefined;
+    });
+  }
+
+  /** Starts the jobs of these members, or of all, unless they run already. */
+  async startJobs(indexes = [...this.#hosts.keys()]): Promise<JoinJob[]> {
+    this.#variables ??= await readJoinVariables(this.#site.system.apiUrl, JOIN_KEY.token);
+    for (const index of indexes.filter((each) => !this.#jobs.has(each)))
+      this.#jobs.set(index, new JoinJob(this.#hosts[index]!, this.#variables));
+    return indexes.map((index) => this.#jobs.get(index)!);
+  }
+
+  async stopJobs(indexes = [...this.#jobs.keys()]): Promise<void> {
+    await Promise.all(indexes.map((index) => this.#jobs.get(index)!.stop('SIGKILL')));
+    for (const index of indexes) this.#jobs.delete(index);
+  }
+
+  /** Replaces the jobs with those of the current manifest. */
+  async applyManifest(): Promise<void> {
+    await this.stopJobs();
+    this.#variables = undefined;
+    await this.startJobs();
+  }
+}
