@@ -44,7 +44,7 @@ export async function delayForJoinJobs(
   error: KlosetError,
 ): Promise<DelayedError | undefined> {
   const { job, log, redis, token } = run;
-  const lacksJobs = ['join.incomplete', 'etcd.job-disconnected'].includes(error.code);
+  const lacksJobs = ['join.waiting', 'etcd.job-disconnected'].includes(error.code);
   if (!(lacksJobs || findTunnelFailure(error) !== undefined) || !mayWait(run)) return undefined;
   if (job.data.outageSince === undefined)
     await job.updateData({ ...job.data, outageSince: new Date().toISOString() });

@@ -364,5 +364,5 @@ function awaitsRepetition(
 }
 
 function getJoinGraceMs(error: Pick<FailedBackup['error'], 'code'> | undefined): number {
-  return error?.code === 'join.incomplete' ? JOIN_MS : 0;
+  return error?.code === 'join.waiting' ? JOIN_MS : 0;
 }

@@ -23,7 +23,7 @@ const REASONS: Readonly<Record<string, string>> = {
   'backup.unanswered': 'no host answered',
   'change-log.gap': 'the change log differs from etcd',
   'credentials.unreadable': 'unreadable credentials for etcd',
-  'join.incomplete': 'too few hosts have joined',
+  'join.waiting': 'too few hosts have joined',
   'key.ended': 'retired key',
   'key.': 'unusable key',
   'keys.command-failed': 'the key command failed',
