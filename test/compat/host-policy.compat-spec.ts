@@ -83,7 +83,10 @@ await describeWith(
           (body) => {
             if (headers.authorization?.includes('Credential=hosts/'))
               recorded.push(
-                ...toIamRequests({ method, url, headers }, url.includes('?retention') ? String(body) : ''),
+                ...toIamRequests(
+                  { method, url, headers },
+                  /\?(retention|delete)/.test(url) ? String(body) : '',
+                ),
               );
             request(minio.endpoint + url, { method, headers, agent: false }, (answer) =>
               answer.pipe(response.writeHead(answer.statusCode!, answer.headers)),

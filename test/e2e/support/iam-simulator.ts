@@ -44,6 +44,11 @@ const BUCKET_ACTIONS: Readonly<Record<string, string>> = {
 export function toIamRequests({ method, url, headers }: Parameters<HttpPlan>[0], body: string): IamRequest[] {
   const { pathname, searchParams: query } = new URL(url, 'http://s3');
   const resource = `arn:aws:s3:::${decodeURIComponent(pathname).replace(/^\/|\/$/g, '')}`;
+  if (method === 'POST' && query.has('delete'))
+    return Array.from(body.matchAll(/<Key>(.*?)<\/Key><VersionId>/g), ([, key]) => ({
+      action: 's3:DeleteObjectVersion',
+      resource: `${resource}/${key!}`,
+    }));
   const until = headers['x-amz-object-lock-retain-until-date'] ?? /<RetainUntilDate>(.*?)</.exec(body)?.[1];
   const keys = {
     's3:if-none-match': headers['if-none-match'],

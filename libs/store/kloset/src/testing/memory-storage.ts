@@ -50,7 +50,8 @@ export interface MemoryStorage extends Storage {
   readonly history: ReadonlyMap<string, readonly MemoryVersion[]>;
   /**
    * One entry for each request that the S3 backend would send, such as `get NAME`. S3 bills `put`, `list`,
-   * `list-versions` and `lock` as writes, and `get`, `get-version` and `stat` as reads. A `delete` is free.
+   * `list-versions` and `lock` as writes, and `get`, `get-version` and `stat` as reads. A `delete` is free,
+   * and concurrent deletions of listed versions have the entry of the first.
    */
   readonly requests: string[];
   /** The size of the objects and listings that were returned. */
@@ -82,6 +83,7 @@ export function createMemoryStorage({
   const requests: string[] = [];
   const download = { bytes: 0 };
   let versionCount = 0;
+  let isDeletionBatchOpen = false;
 
   const now = (): Date => new Date(clock?.now ?? Date.now());
   const isLocked = ({ lockedUntil }: MemoryVersion): boolean =>
@@ -273,12 +275,18 @@ export function createMemoryStorage({
     list: (prefix, options) =>
       listPages('list', prefix, options, (name) => [describeVersion(objects.get(name)!)]),
     folders: (prefix, options) => request(`list ${prefix}`, options, () => listFolders(visibleNames, prefix)),
-    delete: (name, options) =>
-      request(
-        `${isVersioned && options?.onlyVersion === undefined ? 'list-versions' : 'delete'} ${name}`,
-        options,
-        () => deleteOldestVersionsFirst(name, options?.onlyVersion),
-      ),
+    delete(name, options) {
+      const onlyVersion = options?.onlyVersion;
+      const handle = (): void => deleteOldestVersionsFirst(name, onlyVersion);
+      if (onlyVersion === undefined)
+        return request(`${isVersioned ? 'list-versions' : 'delete'} ${name}`, options, handle);
+      // `send` may look at the entry, even if the deletion joins a batch.
+      const [index, joinsBatch] = [requests.length, isDeletionBatchOpen];
+      const deletion = request(`delete ${name}`, options, handle);
+      if (joinsBatch) requests.splice(index, 1);
+      isDeletionBatchOpen = true;
+      return deletion.finally(() => (isDeletionBatchOpen = false));
+    },
     now: () => Promise.resolve(now()),
     close: () => Promise.resolve(),
 

@@ -18,6 +18,7 @@ import {
 import { type Storage } from '../storage.ts';
 import { withRetry } from '../storage-wrappers.ts';
 import { type S3Connection } from './s3-connection.ts';
+import { createS3Storage } from './s3-storage.ts';
 import { type HostileServer, sendS3Error, startScriptedHttpServer } from './testing/hostile-server.ts';
 import { connectWithCredentials, openWithCredentials } from './testing/open-with-credentials.ts';
 
@@ -232,6 +233,47 @@ function describeLocksAndVersions(start: () => Promise<MinioServer | VersityServ
         expect(await storage.versions!.history!('')).toMatchObject([{ name: 'b', deletions: [] }]);
       });
     });
+
+    it.each([
+      ['in one request', [], false, ['DeleteObjectsCommand']],
+      ['except the locked one', ['b'], false, undefined],
+      ['one by one if the server rejects the batch', [], true, undefined],
+    ])(
+      'lets concurrent deletions by version id succeed %s',
+      async (title, locked, rejectsBatch, expected) => {
+        const s3 = connectWithCredentials(
+          server.url('locked', title.replaceAll(' ', '-')),
+          server.credentials,
+        );
+        const storage = createS3Storage(s3);
+        try {
+          for (const name of ['a', 'b', 'c']) await storage.put(name, Buffer.from('good'));
+          for (const name of locked)
+            await storage.lock!.extend(name, new Date(Math.floor(Date.now() / 1000) * 1000 + DAY));
+          const histories = (await storage.versions!.history!(''))!;
+          const commands: unknown[] = [];
+          s3.client.middlewareStack.add((next, { commandName }) => (args) => {
+            commands.push(commandName);
+            if (rejectsBatch && commandName === 'DeleteObjectsCommand') throw new Error('Not implemented.');
+            return next(args);
+          });
+          const results = await Promise.allSettled(
+            histories.map(({ name, versions }) =>
+              storage.delete(name, { onlyVersion: versions[0]!.version }),
+            ),
+          );
+          expect(results.filter(({ status }) => status === 'rejected')).toMatchObject(
+            locked.map(() => ({ reason: { code: 'storage.locked' } })),
+          );
+          expect(commands).toEqual(expected ?? expect.arrayContaining(['DeleteObjectCommand']));
+          expect(await storage.versions!.history!('')).toMatchObject(
+            locked.map((name) => ({ name, deletions: [] })),
+          );
+        } finally {
+          await storage.close();
+        }
+      },
+    );
 
     it('is extended on a listed version, even if the object has been overwritten since', async () => {
       await using(server.url('locked', 'listed'), async (storage) => {

@@ -4,6 +4,7 @@ import { readServerTime } from '../http/request-limits.ts';
 import { assertObjectName, assertPrefix } from '../object-name.ts';
 import { type OpenOptions, type Storage } from '../storage.ts';
 import { withCloseGuard } from '../storage-wrappers.ts';
+import { createDeletionBatcher } from './batch-deletions.ts';
 import { createColdStorageAccess } from './cold-objects.ts';
 import { deleteObjectAndAllVersions } from './delete-object.ts';
 import { createLifecycleRuleReader } from './lifecycle-rules.ts';
@@ -51,6 +52,7 @@ export async function openS3(
 /** Creates a storage that keeps its objects under a prefix of a bucket. */
 export function createS3Storage(s3: S3Connection): Storage {
   const detectedServerTraits: ServerTraits = { putsIfAbsent: undefined, keepsVersions: undefined };
+  const tryDeleteInBatch = createDeletionBatcher(s3);
   return withCloseGuard({
     url: s3.address.url,
     capabilities: {
@@ -93,6 +95,9 @@ export function createS3Storage(s3: S3Connection): Storage {
 
     async delete(name, { signal, onlyVersion } = {}) {
       assertObjectName(name);
+      const key = s3.address.prefix + name;
+      if (onlyVersion !== undefined && (await tryDeleteInBatch({ key, version: onlyVersion, signal })))
+        return;
       await deleteObjectAndAllVersions(s3, detectedServerTraits, name, signal, onlyVersion);
     },
 
