@@ -461,3 +461,30 @@ describe('many deletions in a versioned bucket', () => {
     expect([store.has(record), store.listChunks()]).toEqual([true, [1, 21]]);
   });
 });
+
+describe('the locks of the forgotten records of one day', () => {
+  let ids: string[];
+  beforeEach(async () => {
+    store = await StoreToPrune.create({ lockDays: 1 });
+    ids = [];
+    for (let hour = 0; hour < 6; hour++) ids.push(await store.at(hour).backUp(hour));
+    await store.forget(...ids);
+  });
+
+  it('are read only for the first and the last record while those are locked', async () => {
+    const { removed, waiting } = await store.at(30).prune();
+    expect(removed).toEqual([]);
+    expect(waiting).toMatchObject([{ why: 'locked', objects: 6, from: atHour(72) }]);
+    expect(store.storage.requests.filter((each) => /^stat .*\/snapshots\//.test(each))).toHaveLength(2);
+  });
+
+  it.each([
+    ['the first has an unusually long lock', { 0: 9000, 5: 200 }],
+    ['only the first is locked', { 0: 200 }],
+    ['only the last is locked', { 5: 200 }],
+    ['one between them is locked', { 3: 200 }],
+  ])('keep no other record if %s', async (_, locks) => {
+    for (const [index, untilHour] of Object.entries(locks)) store.lock(ids[Number(index)]!, untilHour);
+    expect((await store.at(100).prune()).removed).toEqual(ids.filter((_id, index) => !(index in locks)));
+  });
+});

@@ -2,8 +2,8 @@ import { type HistoryOptions, isStorageError, type LockState, type ObjectInfo } 
 import { ignoreObjectError, isObjectError, type KlosetStoreError } from '../errors.ts';
 import { getDeletionTimings, type Store } from '../store/store.ts';
 import { notDeletedError } from './prune-errors.ts';
-import { mapConcurrently } from '@etcd-kloset/timing';
-import { tryReadLock, usesObjectLocks } from '../locks/lock-schedule.ts';
+import { DAY_MS, mapConcurrently } from '@etcd-kloset/timing';
+import { MAX_RENEWAL_MS, tryReadLock, usesObjectLocks } from '../locks/lock-schedule.ts';
 import { findOnlyVersion } from '../locks/stored-versions.ts';
 
 const READ_CONCURRENCY = 16;
@@ -69,14 +69,42 @@ export class ObjectDeleter {
   /** Returns the items whose objects are not known to be locked, and counts the others as waiting. */
   async withoutLocked<Item>(
     items: readonly Item[],
-    getObject: (item: Item) => Pick<ObjectInfo, 'name' | 'size'>,
+    getObject: (item: Item) => Pick<ObjectInfo, 'name' | 'size'> & Partial<ObjectInfo>,
   ): Promise<Item[]> {
-    const locks = await mapConcurrently(items, READ_CONCURRENCY, (item) =>
-      this.readLock(getObject(item).name),
+    const objects = items.map(getObject);
+    const sampledLocks = await this.#sampleLocksByDay(objects);
+    const locks = await mapConcurrently(objects, READ_CONCURRENCY, async ({ name }) =>
+      sampledLocks.has(name) ? sampledLocks.get(name) : this.readLock(name),
     );
     for (const [index, lock] of locks.entries())
-      if (lock !== undefined) this.recordPostponed('locked', [getObject(items[index]!)], lock.until);
+      if (lock !== undefined) this.recordPostponed('locked', [objects[index]!], lock.until);
     return items.filter((_, index) => locks[index] === undefined);
+  }
+
+  /**
+   * While the first and the last upload of a day are locked, the uploads between them count as locked too. An object with
+   * a shorter lock is therefore deleted late, but a hold or an unusually long lock delays no other object.
+   */
+  async #sampleLocksByDay(
+    objects: readonly (Pick<ObjectInfo, 'name'> & Partial<ObjectInfo>)[],
+  ): Promise<Map<string, LockState | undefined>> {
+    const locks = new Map<string, LockState | undefined>();
+    const lockDays = this.#store.storage.lock?.requestedTerms?.days;
+    if (lockDays === undefined) return locks;
+    const uploads = objects
+      .flatMap(({ name, modified }) => (modified === undefined ? [] : { name, timeMs: +modified }))
+      .sort((a, b) => a.timeMs - b.timeMs);
+    const days = [...Map.groupBy(uploads, ({ timeMs }) => Math.floor(timeMs / DAY_MS)).values()];
+    await mapConcurrently(days, READ_CONCURRENCY, async (day) => {
+      if (day.length <= 2) return;
+      const [first, last] = [day[0]!, day.at(-1)!];
+      for (const { name } of [first, last]) locks.set(name, await this.readLock(name));
+      const [firstLock, lastLock] = [locks.get(first.name), locks.get(last.name)];
+      const latestUsualEndMs = first.timeMs + lockDays * DAY_MS + 2 * MAX_RENEWAL_MS;
+      if (lastLock !== undefined && +(firstLock?.until ?? Infinity) <= latestUsualEndMs)
+        for (const { name } of day.slice(1, -1)) locks.set(name, firstLock);
+    });
+    return locks;
   }
 
   /**
