@@ -1,4 +1,5 @@
 import {
+  type ClusterTask,
   type ClusterTaskJob,
   type FailedRun,
   formatFailure,
@@ -9,6 +10,7 @@ import {
   toJobFailure,
   toRedisError,
 } from '@etcd-kloset/jobs/internal';
+import { SharedReads } from '@etcd-kloset/kloset';
 import {
   type Boot,
   isStoreOutage,
@@ -25,9 +27,9 @@ import {
   summarizeCheck,
   summarizePrune,
 } from './cluster-results.ts';
-import { ClusterMaintainer, type MaintainedCluster } from './maintain-cluster.ts';
+import { ClusterMaintainer, type JobOptions, type MaintainedCluster } from './maintain-cluster.ts';
 import { recordJobFailure } from './record-job-failure.ts';
-import { getRetryDelayMs, isTaskPaused } from './task-intervals.ts';
+import { FALLBACK_DELAY_MS, getRetryDelayMs, isTaskPaused, SCHEDULE_INTERVAL_MS } from './task-intervals.ts';
 
 type TaskJob = Pick<Job<ClusterTaskJob, unknown>, 'data' | 'updateData' | 'processedOn'>;
 
@@ -49,32 +51,66 @@ export class ClusterTaskRunner {
     const request = await round.readRequest(folder);
     if (request === undefined && isTaskPaused(stores.config(store), task))
       return round.endTurn(folder, { request, nextDelayMs: Infinity });
-    const startedAt = new Date().toISOString();
-    const describeFailure = (error: unknown): FailedRun => ({
-      startedAt,
-      finishedAt: new Date().toISOString(),
-      error: toJobFailure(error),
-    });
     const isForced = request !== undefined || (await round.hasFailed(folder));
+    const sharedReads = task === 'prune' && !isForced ? new SharedReads() : undefined;
+    const options = { request, isForced, onRequest, sharedReads, signal };
+    if (sharedReads !== undefined) await this.#runAheadOfOwnJob(job.data, 'locks', options);
+    const startedAt = new Date().toISOString();
     let maintained: MaintainedCluster;
     try {
-      maintained = await this.#maintainer.maintain(job.data, { request, isForced, onRequest, signal });
+      maintained = await this.#maintainer.maintain(job.data, options);
     } catch (error) {
       if (signal.aborted || toRedisError(error) !== undefined) throw error;
       if (isStoreOutage(error)) {
         const deadlineMs = await recordOutageAndGetDeadline(job, config.limits.storeOutage);
         if (Date.now() < deadlineMs) throw makeOutageRetryableUntil(error, deadlineMs);
       }
-      await this.fail(job.data, describeFailure(error));
+      await this.fail(job.data, describeFailure(startedAt, error));
       throw toFinalError(error);
     }
-    const { name, run } = maintained;
-    const result = run && (await this.#reportRun(job.data, name, run));
-    const error = run && findJobError(run);
-    const failure = error && { ...describeFailure(error), isStored: run.isStored };
-    const nextDelayMs = failure ? getRetryDelayMs(stores.config(store), task) : maintained.nextDelayMs;
-    await round.endTurn(folder, { request, nextDelayMs, result, failure });
+    const error = await this.#endTurn(job.data, maintained, request, startedAt);
+    if (sharedReads !== undefined) await this.#runAheadOfOwnJob(job.data, 'check', options);
     if (error !== undefined) throw toFinalError(error);
+  }
+
+  /**
+   * Runs a due task whose own job is still waiting for {@link FALLBACK_DELAY_MS}. That job stays scheduled, because it
+   * ends the cluster's turn. It also handles requests, earlier failures, and any error that prevents the task from starting.
+   */
+  async #runAheadOfOwnJob(pruneJob: ClusterTaskJob, task: ClusterTask, options: JobOptions): Promise<void> {
+    const data = { ...pruneJob, task };
+    const round = new MaintenanceRound(this.#boot.redis, data.store, task);
+    const delayMs = await round.schedule.readUnqueuedDelayMs(data.folder);
+    if (delayMs === undefined || delayMs > FALLBACK_DELAY_MS + SCHEDULE_INTERVAL_MS) return;
+    if (await round.hasFailed(data.folder)) return;
+    const startedAt = new Date().toISOString();
+    const maintained = await this.#maintainer.maintain(data, options).catch((error: unknown) => {
+      if (options.signal.aborted || toRedisError(error) !== undefined) throw error;
+      return undefined;
+    });
+    if (maintained?.run === undefined) return;
+    if (findJobError(maintained.run) === undefined) {
+      const result = await this.#reportRun(data, maintained.name, maintained.run);
+      if (result !== undefined) await round.addResult(result);
+    } else await this.#endTurn(data, maintained, undefined, startedAt);
+  }
+
+  /** @returns the task's error */
+  async #endTurn(
+    data: ClusterTaskJob,
+    maintained: MaintainedCluster,
+    request: string | undefined,
+    startedAt: string,
+  ): Promise<ReturnType<typeof findJobError>> {
+    const { redis, stores } = this.#boot;
+    const { store, task, folder } = data;
+    const { name, run } = maintained;
+    const result = run && (await this.#reportRun(data, name, run));
+    const error = run && findJobError(run);
+    const failure = error && { ...describeFailure(startedAt, error), isStored: run.isStored };
+    const nextDelayMs = failure ? getRetryDelayMs(stores.config(store), task) : maintained.nextDelayMs;
+    await new MaintenanceRound(redis, store, task).endTurn(folder, { request, nextDelayMs, result, failure });
+    return error;
   }
 
   /** Ends the turn of a job that could not run its task. */
@@ -110,6 +146,10 @@ export class ClusterTaskRunner {
       await removeStoppedCluster(redis, store, name);
     return result;
   }
+}
+
+function describeFailure(startedAt: string, error: unknown): FailedRun {
+  return { startedAt, finishedAt: new Date().toISOString(), error: toJobFailure(error) };
 }
 
 /** The schedule repeats a failed task, so the queue must not. */

@@ -20,15 +20,18 @@ import {
   encryptTable,
   issueMaintenanceCredential,
   newTimestampedId,
+  putSegment,
   snapshotRecordName,
   type SnapshotSummary,
   tableName,
 } from '@etcd-kloset/kloset';
 import {
   createMemoryStorage,
+  encodeRawRows,
   type MemoryStorage,
   newStore,
   type NewStore,
+  sampleRows,
   sampleSummary,
 } from '@etcd-kloset/kloset/testing';
 import {
@@ -275,6 +278,68 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
     expect([countObjects(names[0]!, orphan.digest), Math.round((Date.now() - listedAtMs) / HOUR_MS)]).toEqual(
       [0, 48],
     );
+  });
+
+  describe('on a locked bucket', () => {
+    const advanceTo = async (task: string): Promise<void> => {
+      await advance(Math.max(0, (await readNextTimesMs(task))[0]! - Date.now()));
+      await waitFor(async () => (await readNextTimesMs('locks'))[0]! > Date.now() + HOUR_MS / 2);
+      // A job that was queued in the same round may not have ended yet.
+      await advance(0);
+    };
+    const countRequests = (pattern: RegExp): number =>
+      bucket.requests.filter((request) => pattern.test(request)).length;
+    const countResults = (): number[] =>
+      [/^put .*z-locks-/, /^put .*z-prune-/, /^put .*\/reports\//].map(countRequests);
+
+    /** Ends at the last of a day's jobs, after the tasks have reached their time of day. */
+    beforeEach(async () => {
+      bucket = createMemoryStorage({ lockDays: 30, onPut: () => mock.timers.tick(1) });
+      made = await newStore(bucket);
+      writeFileSync(keyFile, encodeCredential(issueMaintenanceCredential(made.bundle)), { mode: 0o600 });
+      await createClusters(1);
+      await startWorker();
+      await awaitTotals();
+      await advance(0);
+      for (let day = 0; day < 4; day++) for (const task of ['prune', 'check']) await advanceTo(task);
+    });
+
+    it('reads each record and each new segment once for lock extension, prune and check', async () => {
+      const cluster = clusterByName(made.store, made.ring, names[0]!);
+      const [oldestRecord] = [...bucket.objects.keys()].filter((name) => name.includes('/snapshots/'));
+      await backUp(names[0]!);
+      const segmentIds: string[] = [];
+      for (let revision = 1; revision < 5; revision++) {
+        const description = { etcdCluster: 'c1', after: revision, to: revision + 1, times: [] };
+        const rows = encodeRawRows(sampleRows(revision + 1, 1));
+        const hourMs = Math.floor(Date.now() / HOUR_MS) * HOUR_MS;
+        segmentIds.push(await putSegment(cluster, description, rows, new Date(hourMs + revision)));
+      }
+      const eventCount = (await listEvents('store.checked')).length;
+      bucket.requests.length = 0;
+      await advanceTo('prune');
+      expect(countResults()).toEqual([1, 1, 1]);
+      expect(countRequests(new RegExp(`^get ${oldestRecord!}`))).toBe(1);
+      expect(countRequests(new RegExp(`^get .*${segmentIds[1]!}`))).toBe(1);
+
+      await advanceTo('check');
+      expect(countResults()).toEqual([1, 1, 1]);
+      await wakeSchedule();
+      const events = await waitFor(async () => {
+        const all = await listEvents('store.checked');
+        return all.length > eventCount && all;
+      });
+      expect(events.at(-1)).toMatchObject({ clusters: 1, problems: 0 });
+    });
+
+    it('extends the locks even if the prune is paused', async () => {
+      await stopWorkers({ flush: false });
+      maintenance = { paused: true };
+      await startWorker();
+      bucket.requests.length = 0;
+      await advanceTo('locks');
+      expect(countResults()).toEqual([1, 0, 0]);
+    });
   });
 
   it('loses no due task with the data of Redis, and repeats none', async () => {

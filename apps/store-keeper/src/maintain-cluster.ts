@@ -9,6 +9,7 @@ import {
   readClusterName,
   requireCurrentMaintenanceKey,
   resolveClusterPolicy,
+  type SharedReads,
   type Store,
   usesObjectLocks,
   withReadMemo,
@@ -30,7 +31,12 @@ import {
   type MaintenanceTask,
 } from '@etcd-kloset/tasks';
 import { HOUR_MS } from '@etcd-kloset/timing';
-import { getRetryDelayMs, getTaskIntervalMs, SCHEDULE_INTERVAL_MS } from './task-intervals.ts';
+import {
+  FALLBACK_DELAY_MS,
+  getRetryDelayMs,
+  getTaskIntervalMs,
+  SCHEDULE_INTERVAL_MS,
+} from './task-intervals.ts';
 import { withRequestListener } from './worker-slots.ts';
 
 type Context = Pick<Boot, 'config' | 'log' | 'registry' | 'stores'>;
@@ -38,12 +44,13 @@ type Context = Pick<Boot, 'config' | 'log' | 'registry' | 'stores'>;
 /** Covers the difference between the clocks of the worker and the store. */
 const GRACE_MARGIN_MS = 5000;
 
-interface JobOptions {
+export interface JobOptions {
   /** The id of the request, if the task was requested. */
   readonly request: string | undefined;
   /** Runs the task even if it is not due. */
   readonly isForced: boolean;
   readonly onRequest: () => void;
+  readonly sharedReads?: SharedReads | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -107,7 +114,7 @@ export class ClusterMaintainer {
   async #maintain(
     job: ClusterTaskJob,
     facts: StoreFacts,
-    { isForced, onRequest, signal }: JobOptions,
+    { isForced, onRequest, sharedReads, signal }: JobOptions,
   ): Promise<MaintainedCluster> {
     const [context, storeName] = [this.#context, this.#store];
     const { config, log, registry, stores } = context;
@@ -154,6 +161,7 @@ export class ClusterMaintainer {
         pruneRound: facts.pruneRound,
         reader,
       },
+      sharedReads,
       isEnabled: (task, schedule) =>
         TASKS[task].job === jobTask &&
         (locks !== 'by-policy' || schedule === undefined || schedule.policy?.lock !== undefined),
@@ -181,8 +189,8 @@ export class ClusterMaintainer {
     const retryDelayMs = getRetryDelayMs(storeConfig, jobTask);
     if (found === undefined) return { name, run, nextDelayMs: retryDelayMs };
     if (run === undefined) {
-      const delaysMs = await Promise.all(found.tasks.map(found.schedule.findDelayMs));
-      return { name, run, nextDelayMs: Math.min(intervalMs, ...delaysMs) };
+      const delayMs = Math.min(...(await Promise.all(found.tasks.map(found.schedule.findDelayMs))));
+      return { name, run, nextDelayMs: findJobDelayMs(jobTask, delayMs, intervalMs) };
     }
     return {
       name,
@@ -212,6 +220,10 @@ async function findClusterName(cluster: Cluster, nameInJob: string | undefined):
   return matches(name) ? name : cluster.id;
 }
 
+function findJobDelayMs(task: ClusterTask, dueInMs: number, intervalMs: number): number {
+  return Math.min(intervalMs, dueInMs) + (task === 'prune' ? 0 : FALLBACK_DELAY_MS);
+}
+
 function findDelayAfterRunMs(
   schedule: TaskSchedule,
   task: ClusterTask,
@@ -220,8 +232,9 @@ function findDelayAfterRunMs(
   retryDelayMs: number,
 ): number {
   const hasFailed = failure !== undefined;
-  const delayMs = Math.min(intervalMs, schedule.findDelayAfterRunMs(task, hasFailed));
-  if (hasFailed) return Math.max(delayMs, retryDelayMs);
+  const dueInMs = schedule.findDelayAfterRunMs(task, hasFailed);
+  if (hasFailed) return Math.max(Math.min(intervalMs, dueInMs), retryDelayMs);
+  const delayMs = findJobDelayMs(task, dueInMs, intervalMs);
   // The grace period is a multiple of a day, so a daily prune would miss its end by the few seconds that a prune takes.
   const graceDelayMs = +(pruned?.waiting.find(({ why }) => why === 'grace')?.from ?? 0) - Date.now();
   return graceDelayMs <= delayMs + intervalMs / 24

@@ -5,7 +5,13 @@ import { DAY_MS, HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
 /** How often a worker queues the jobs whose time has come. */
 export const SCHEDULE_INTERVAL_MS = MINUTE_MS;
 
-/** Each cluster gets a job at least this often, even if its own policy has a longer interval. */
+/**
+ * The job of a cluster's prune also runs its lock extension and its check, so that the cluster is read once. Their own
+ * jobs come this much later, and do the work if that has not happened.
+ */
+export const FALLBACK_DELAY_MS = 2 * HOUR_MS;
+
+/** Each cluster is examined this often, even if its own policy has a longer interval. */
 export function getTaskIntervalMs({ maintenance }: StoreConfig, task: ClusterTask): number {
   return task === 'prune' ? maintenance.pruneEvery : DAY_MS;
 }

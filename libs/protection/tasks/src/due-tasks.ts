@@ -80,10 +80,11 @@ export async function readTaskSchedule(cluster: Cluster, executor: Executor): Pr
   const ownExtensionMs = Math.min(OWN_EXTENSION_DAYS, (policy?.lock?.days ?? Infinity) / 4) * 86_400_000;
   const nowMs = await readClockMs(cluster);
   const findDueTimeMs = (task: MaintenanceTask, ranAtMs: number, hasFailed: boolean): number => {
-    const { intervalMs, retryMs, job = task } = TASKS[task];
+    const { intervalMs, retryMs, job } = TASKS[task];
+    const slotName = `${cluster.id} ${job === undefined ? task : 'prune'}`;
     return Math.min(
       executor.spreadsTasks === true
-        ? findSpreadDueTimeMs(`${cluster.id} ${job}`, ranAtMs, intervalMs(intervals))
+        ? findSpreadDueTimeMs(slotName, ranAtMs, intervalMs(intervals))
         : ranAtMs + intervalMs(intervals),
       hasFailed ? ranAtMs + retryMs : Infinity,
     );

@@ -1,6 +1,12 @@
 /* The dispatcher of maintenance. Hosts and workers differ only in the `Maintainer` that they give it. */
 import { isKlosetError } from '@etcd-kloset/errors';
-import { type Cluster, DEFAULT_POLICY, isAtLeastAsStrong, listJournal } from '@etcd-kloset/kloset';
+import {
+  type Cluster,
+  DEFAULT_POLICY,
+  isAtLeastAsStrong,
+  listJournal,
+  SharedReads,
+} from '@etcd-kloset/kloset';
 import { DAY_MS } from '@etcd-kloset/timing';
 import { type Executor, readLastResult, readTaskSchedule, type TaskSchedule } from './due-tasks.ts';
 import { storeTaskResult, type TaskFailure, toTaskFailure } from './run-tasks.ts';
@@ -22,6 +28,8 @@ export interface TaskRunner extends TaskContext {
 
 export interface Maintainer extends TaskRunner {
   readonly executor: Executor;
+  /** Set if other calls continue the same run. */
+  readonly sharedReads?: SharedReads | undefined;
   /** @param schedule undefined if it could not be read */
   readonly isEnabled: (
     task: MaintenanceTask,
@@ -71,11 +79,12 @@ export async function runDueTasks(maintainer: Maintainer): Promise<TaskRun[]> {
   );
   if (tasks.length === 0) report.note('no maintenance is due: the store has a recent result of every task');
   const runs: TaskRun[] = [];
+  const sharedReads = maintainer.sharedReads ?? (tasks.length > 1 ? new SharedReads() : undefined);
   for (const task of tasks) {
     const { label, needs } = TASKS[task];
     if (needs !== undefined && runs.some((run) => run.task === needs && run.failure !== undefined))
       report.warn(`${label} is skipped, because ${TASKS[needs].label} has failed`);
-    else runs.push(await runTask(maintainer, task, found?.intervals));
+    else runs.push(await runTask(maintainer, task, found?.intervals, sharedReads));
   }
   return runs;
 }
@@ -85,11 +94,16 @@ export async function runTask(
   runner: TaskRunner,
   task: MaintenanceTask,
   intervals: TaskIntervals = DEFAULT_POLICY,
+  sharedReads?: SharedReads,
 ): Promise<TaskRun> {
-  const { label, includes } = TASKS[task];
+  const { label, includes, job } = TASKS[task];
+  const withSharedReads = (cluster: Cluster): Cluster =>
+    sharedReads === undefined || job === undefined
+      ? cluster
+      : { ...cluster, store: { ...cluster.store, storage: sharedReads.wrap(cluster.store.storage) } };
   const since = new Date(Date.now() - DAY_MS / 2);
   const outcome = await runner
-    .withCluster(task, (cluster) => TASK_FUNCTIONS[task](cluster, runner, intervals))
+    .withCluster(task, (cluster) => TASK_FUNCTIONS[task](withSharedReads(cluster), runner, intervals))
     .catch((error: unknown): Pick<TaskRun, keyof TaskOutcome | 'error'> => {
       if (runner.isRetried?.(error) === true) throw error;
       return { error, failure: toTaskFailure(error) };

@@ -1,20 +1,24 @@
 /* The work of each maintenance task, as the dispatcher runs it for one cluster. */
 import { type DrillOptions, findDrillTools } from '@etcd-kloset/drill';
-import { formatCountWithNoun } from '@etcd-kloset/errors';
+import { formatCountWithNoun, isKlosetError } from '@etcd-kloset/errors';
 import {
   type CheckResult,
   type Cluster,
   type ClusterOverrides,
   type FolderState,
+  joinSegmentsSince,
   type PrunedCluster,
   type PruneRound,
   readFolderState,
+  readPolicy,
+  resolveClusterPolicy,
   withMarkersBufferedIfFull,
   withMemoryCache,
   withReadMemo,
   withSharedChangeLogReads,
 } from '@etcd-kloset/kloset';
 import { type ForgetOptions, type ForgetPlan, planForget } from '@etcd-kloset/retention';
+import { DAY_MS } from '@etcd-kloset/timing';
 import { drillLatest } from './drill-latest.ts';
 import {
   findLockFailure,
@@ -122,8 +126,23 @@ async function pruneIfChanged(
       return { storesResult: true, plan };
     }
   }
-  const cluster = { ...opened, store: withMemoryCache(opened.store) };
+  const cluster = { ...opened, store: withSharedChangeLogReads(withMemoryCache(opened.store)) };
+  if (settings.dryRun !== true) await mergeNewSegments(cluster, reader, context);
   return (appliesRetention ? applyRetention : prune)(cluster, context, state);
+}
+
+/**
+ * Retention and prune read the header of every segment, which takes one request for a merged hour. The segments that are
+ * certain to stay are therefore merged first. The prune repeats this step, and reports its failures.
+ */
+async function mergeNewSegments(cluster: Cluster, reader: Cluster, context: TaskContext): Promise<void> {
+  const { settings, signal } = context;
+  try {
+    const { policy } = resolveClusterPolicy(reader, await readPolicy(reader), settings.overrides);
+    await joinSegmentsSince(cluster, Date.now() - Math.min(policy.recoveryWindowMs, 2 * DAY_MS), signal);
+  } catch (error) {
+    if (!isKlosetError(error) || error.retryable || signal.aborted) throw error;
+  }
 }
 
 function isWithoutEffect({ decisions, revivedIds, incidents, unreadable }: ForgetPlan): boolean {
@@ -144,7 +163,7 @@ async function applyRetention(
 ): Promise<TaskOutcome> {
   const { settings, report, signal } = context;
   const { dryRun = false } = settings;
-  const cluster = { ...opened, store: withMarkersBufferedIfFull(withSharedChangeLogReads(opened.store)) };
+  const cluster = { ...opened, store: withMarkersBufferedIfFull(opened.store) };
   const plan = await planRetention(cluster, context);
   if (plan === undefined) return prune(cluster, context, state);
   const forgottenIds = dryRun ? [] : await runRetentionTask(plan, report.warn, signal);

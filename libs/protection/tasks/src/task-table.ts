@@ -20,7 +20,10 @@ interface Task {
   readonly intervalMs: (intervals: TaskIntervals) => number;
   /** How long after a failure the task is due again, at most. */
   readonly retryMs: number;
-  /** The job of the maintenance worker that runs it. The other tasks have their own workers. */
+  /**
+   * The job of the maintenance worker that runs it. These tasks are due together, and share one reading of the cluster.
+   * The other tasks have their own workers.
+   */
   readonly job?: 'locks' | 'prune' | 'check';
   /** A task that runs first, even if it is not due, and whose failure skips this one. */
   readonly needs?: MaintenanceTask;

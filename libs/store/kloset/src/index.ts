@@ -473,6 +473,7 @@ export {
 export { type PrunedCluster } from './prune/prune-run.ts';
 export { withMarkersBufferedIfFull, isStoreFull } from './markers/deferred-markers.ts';
 export { withSimulatedWrites } from './store/simulated-writes.ts';
+export { joinSegmentsSince } from './prune/join-segments.ts';
 export { withSharedChangeLogReads } from './prune/shared-change-log.ts';
 export { type DeferredDeletions } from './prune/object-deleter.ts';
 export { planRepair } from './repair/plan-repair.ts';
@@ -633,6 +634,7 @@ export {
 export { type PruneOptions, type PruneReport, type PruneRound, pruneStore } from './prune/prune.ts';
 export { type FolderState, readFolderState } from './prune/unchanged-folder.ts';
 export { type AccessRecord } from './format/access-record.ts';
+export { SharedReads } from './store/shared-reads.ts';
 export { withMemoryCache } from './store/memory-cache.ts';
 export { type DecidePrune } from './prune/prune-decision.ts';
 export { type DecideLocks } from './locks/plan-cluster-locks.ts';

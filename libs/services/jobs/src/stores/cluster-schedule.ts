@@ -78,6 +78,12 @@ export class ClusterSchedule {
     }
   }
 
+  /** @returns how long until the cluster's next job; undefined if it has none, or if that job may be queued already */
+  async readUnqueuedDelayMs(folder: string): Promise<number | undefined> {
+    const delayMs = Number((await orRedisError(this.#client.zscore(this.key, folder))) ?? 0) - Date.now();
+    return delayMs > LEASE_MS ? delayMs : undefined;
+  }
+
   async setDelay(folder: string, delayMs: number): Promise<void> {
     await orRedisError(this.#client.zadd(this.key, 'XX', toScore(delayMs), folder));
   }

@@ -157,6 +157,11 @@ export class MaintenanceRound {
     await this.#run(END_TURN, folder, request, toScore(nextDelayMs), resultJson, hasFailed);
   }
 
+  /** Adds the result of a run before the cluster's turn. */
+  async addResult(result: object): Promise<void> {
+    await orRedisError(this.#client.rpush(`${this.#keyPrefix}:results`, JSON.stringify(result)));
+  }
+
   /** @param folder empty for a failure of the whole store */
   async setFailure(folder: string, failure: FailedRun | undefined): Promise<void> {
     const failureJson = failure === undefined ? '' : JSON.stringify(failure);

@@ -1,4 +1,4 @@
-import { forEachConcurrently, mapConcurrently } from '@etcd-kloset/timing';
+import { forEachConcurrently, HOUR_MS, mapConcurrently } from '@etcd-kloset/timing';
 import { ignoreObjectError } from '../errors.ts';
 import {
   changeLogObjectName,
@@ -12,7 +12,7 @@ import { arrivedAfterEpochEnd, isChangeLogObjectRevoked } from '../keys/late-wri
 import { SEGMENT_BYTES, decodeAndVerifySegment, splitSegmentObject } from '../change-log/segment.ts';
 import { buildMergedObject, type JoinedSegment } from '../change-log/joined-segments.ts';
 import { readHeadersOfObject } from '../change-log/object-headers.ts';
-import { type ListedSegment } from '../change-log/list-change-log.ts';
+import { type ListedSegment, listOrdinaryObjects, sortBySegmentId } from '../change-log/list-change-log.ts';
 import { decodeAndVerifySegments } from '../change-log/segment-rows.ts';
 import { readObject, withMemoryBudget } from '../store/read-object.ts';
 import { rejoinIntactSegments } from '../repair/rejoin-segments.ts';
@@ -74,6 +74,24 @@ export async function joinOldSegments(
       await writeJoinedObjectIfUseful(cluster, segmentGroup, signal);
   }
   return redundantObjectGroups;
+}
+
+/**
+ * Joins the segments of the whole hours since a time, and deletes nothing. A reader of the change log then needs one
+ * request for each of those hours.
+ *
+ * @throws StorageError; `key.needs-keeper`
+ */
+export async function joinSegmentsSince(
+  cluster: Cluster,
+  sinceMs: number,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const objects = await listOrdinaryObjects(cluster, Math.ceil(sinceMs / HOUR_MS) * HOUR_MS, signal);
+  const joinedHours = new Set(objects.flatMap(({ id }) => (isMergedObjectId(id) ? getIdHourPrefix(id) : [])));
+  const segments = objects.filter(({ id }) => !joinedHours.has(getIdHourPrefix(id)));
+  if (segments.length > 0)
+    await joinOldSegments(cluster, sortBySegmentId(segments), await cluster.store.storage.now(), signal);
 }
 
 /**
