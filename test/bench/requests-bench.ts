@@ -29,7 +29,7 @@ await ageServedCluster({
     console.log(`## The requests of one cluster on day ${days}, and a month's cost of 1,000 such clusters`);
     for (const [work, { requests, bytes }] of usages) {
       console.log(
-        `  ${work.padEnd(10)} ${String(requests.length).padStart(6)} requests  $${priceFleet(requests).toFixed(0).padEnd(4)} ${formatMegabytes(bytes)} a day`,
+        `  ${work.padEnd(11)} ${String(requests.length).padStart(6)} requests  $${priceFleet(requests).toFixed(0).padEnd(4)} ${formatMegabytes(bytes)} a day`,
       );
       if (hasDetails) console.log(`    ${formatCounts(requests)}`);
     }

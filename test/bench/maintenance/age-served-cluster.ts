@@ -10,12 +10,13 @@ import { mock } from 'node:test';
 import { backupCluster } from '@etcd-kloset/backup';
 import { connectEtcd } from '@etcd-kloset/etcd';
 import { type ClusterReading, updateReading } from '@etcd-kloset/health';
-import { CLUSTER_TASKS, type ClusterTask } from '@etcd-kloset/jobs/internal';
+import { CLUSTER_TASKS, type ClusterTask, MaintenanceRound } from '@etcd-kloset/jobs/internal';
 import { type Cluster, clusterByName, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { EtcdCluster } from '@etcd-kloset/testing';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '@etcd-kloset/timing';
 import { Followers, KEY_COUNT, writeKey } from '../ageing/followers.ts';
 import { Meter, type Usage } from '../ageing/meter.ts';
+import { memoizeDecoding } from './memoize-decoding.ts';
 import { CLUSTER, type ModelServices, STORE, withModelServices } from './model-services.ts';
 
 export interface AgeOptions {
@@ -27,10 +28,9 @@ export interface AgeOptions {
 }
 
 const LOCK_DAYS = 30;
-/** The minute of the day for each job. The workers spread them, so a check finds half a day of unmerged segments on average. */
-const TASK_MINUTES: Readonly<Record<ClusterTask, number>> = { locks: 160, prune: 160, check: 160 + 720 };
 
 export async function ageServedCluster(options: AgeOptions): Promise<void> {
+  memoizeDecoding();
   const etcd = await EtcdCluster.start({ flags: ['--unsafe-no-fsync'] });
   const connection = { endpoints: [etcd.members[0]!.address] };
   const [client, watchClient] = [await etcd.createClient(), await connectEtcd(connection)];
@@ -49,6 +49,7 @@ export async function ageServedCluster(options: AgeOptions): Promise<void> {
       const base = await backUp();
       const writer = await openCluster(services, 'backup');
       const follower = new Followers({ meter, bucket, writer, startMs }, client, watchClient, base);
+      const listDueJobs = await scheduleJobs(services);
       let reading: ClusterReading | undefined;
       for (let day = 1; day <= options.days; day++) {
         // In a large fleet, the API reads a cluster only when a worker reports a change.
@@ -70,8 +71,8 @@ export async function ageServedCluster(options: AgeOptions): Promise<void> {
             await backUp();
             await readAsApi(false);
           }
-          for (const task of CLUSTER_TASKS.filter((each) => TASK_MINUTES[each] === minute)) {
-            await meter.charge(task, () => services.runTask(task));
+          for await (const task of listDueJobs()) {
+            await meter.charge('maintenance', () => services.runTask(task));
             if (task !== 'locks') await readAsApi(true);
           }
           mock.timers.setTime(minuteMs + 50_000);
@@ -86,6 +87,23 @@ export async function ageServedCluster(options: AgeOptions): Promise<void> {
     watchClient.close();
     await etcd.stop();
   }
+}
+
+/** @returns a function that yields the maintenance jobs whose time in Redis has come. Each must run before the next. */
+async function scheduleJobs({
+  boot: { redis },
+  owner,
+}: ModelServices): Promise<() => AsyncGenerator<ClusterTask>> {
+  const rounds = CLUSTER_TASKS.map((task) => ({ task, round: new MaintenanceRound(redis, STORE, task) }));
+  for (const { round } of rounds) await round.setClusters(new Set([owner.id]));
+  const readTimeMs = async ({ schedule }: MaintenanceRound): Promise<number> =>
+    Number(await redis.client.zscore(schedule.key, owner.id));
+  let nextTimeMs = 0;
+  return async function* () {
+    if (Date.now() < nextTimeMs) return;
+    for (const { task, round } of rounds) if ((await readTimeMs(round)) <= Date.now()) yield task;
+    nextTimeMs = Math.min(...(await Promise.all(rounds.map(({ round }) => readTimeMs(round)))));
+  };
 }
 
 async function openCluster(
