@@ -9,8 +9,10 @@ import { parse } from 'yaml';
 import { type ManualValues } from '../shipping/support/manual-values.ts';
 import { inRepository, text } from '../shipping/support/repository.ts';
 import {
+  addManagementKey,
   APPLY_VALUES,
   editValues,
+  joinManagementCluster,
   readSlackMessages,
   runHelmTest,
   runInTerminal,
@@ -83,12 +85,15 @@ describe('the path for a fleet', () => {
   });
 
   it('leads to a joined cluster, a gated CI job and its event', async () => {
-    await sh(WRITE_VALUES + APPLY_VALUES);
+    await sh(WRITE_VALUES);
+    await addManagementKey(cluster());
+    await sh(APPLY_VALUES);
     expect((await runHelmTest(cluster())).match(/(?<=^ok +Notification to )\w+/gm)).toEqual([
       'slack',
       'heartbeat',
       'payments',
     ]);
+    await joinManagementCluster(cluster());
     await sh(`${FOR_PROD}\n${readCommands('docs/services/add-clusters.md', 'Join a cluster').join('')}`);
     expect(await sh(GATE)).toMatch(SNAPSHOT);
 
@@ -96,7 +101,7 @@ describe('the path for a fleet', () => {
     const [consume] = readCommands(REQUESTS_PAGE, 'Receive the event');
     await sh(`cd /share/consumer; ${consume!.trim()} >~/events.log 2>&1 &`);
     await waitFor('the event', () => sh(`grep '^backup.committed prod {"ok":true.*"ci"' ~/events.log`));
-    await expectProtected('kubernetes', 'prod');
+    await expectProtected('management', 'prod');
     expect(await readSlackMessages(cluster())).toHaveLength(1);
   });
 
@@ -132,7 +137,7 @@ describe('the path for a fleet', () => {
     expect(
       await cluster().desk.sh(`export HOME=/root/team\n${restore.replace('cp1,cp2,cp3', 'cp6')}`),
     ).toContain('restored /root/team/prod.db');
-    await expectProtected('kubernetes', 'prod');
+    await expectProtected('management', 'prod');
   });
 
   // The maintenance worker looks for new clusters hourly, and at a restart such as that of the upgrade above.
@@ -156,7 +161,7 @@ describe('the path for a fleet', () => {
     await sh(/remove their nodes: (.*)/.exec(output)![1]!);
     await waitFor('the API', () => sh(CONNECT), 5000);
     await sh(readCommands(LOSS_PAGE, 'Check the result')[0]!);
-    await expectProtected('kubernetes', 'prod');
+    await expectProtected('management', 'prod');
   });
 
   it('installs the services in a new cluster, also if the commands run twice, and advises no recovery', async () => {
@@ -165,7 +170,6 @@ describe('the path for a fleet', () => {
     await createGateway(cluster().hosts);
     await sh(': >~/slack.jsonl');
 
-    await sh("sed -i 's/^  name: kubernetes$/  name: kubernetes-2/' ~/etcd-kloset-values.yaml");
     const [issueKeys, install, retire] = readCommands(LOSS_PAGE, 'Install in a new cluster');
     expect(await runAsOperator(SET_STORE + issueKeys!)).toContain('prod');
     // An interactive shell continues after the objects that exist already.
@@ -173,9 +177,10 @@ describe('the path for a fleet', () => {
     await sh(readCommands(TEAM_PAGE, 'Give the team access')[0]!.split('\n')[1]!);
     expect(install!.replaceAll(/^ {3}/gm, '')).toBe(APPLY_VALUES);
     await sh(install! + CONNECT + retire!);
+    await joinManagementCluster(cluster(), 'management-2');
     await sh(readCommands(LOSS_PAGE, 'Check the result')[0]!);
 
-    await expectProtected('kubernetes-2', 'prod');
+    await expectProtected('management-2', 'prod');
     const messages = await readSlackMessages(cluster());
     process.stderr.write(`${messages.join('\n\n')}\n`);
     expect(messages.filter((message) => message.includes('etcd-kloset recover'))).toEqual([]);

@@ -1,5 +1,12 @@
 import { text } from '../shipping/support/repository.ts';
-import { APPLY_VALUES, editValues, readChartValues, WRITE_VALUES } from './support/chart-installation.ts';
+import {
+  addManagementKey,
+  APPLY_VALUES,
+  editValues,
+  joinManagementCluster,
+  readChartValues,
+  WRITE_VALUES,
+} from './support/chart-installation.ts';
 import { S3_CREDENTIALS } from './support/minio.ts';
 import { useCluster } from './support/test-cluster.ts';
 import { waitFor } from './support/wait.ts';
@@ -14,9 +21,9 @@ const [READ_LOG] = /kubectl [^`]* logs [^`]*/.exec(text(PAGE))!;
 const [test] = readCommands(PAGE, 'Test the installation') as [string];
 const [connect] = readCommands(WATCH_PAGE, 'Connect to the API') as [string];
 const STORE = fillPlaceholders(
-  "--store 's3://etcd-backups/main?region=eu-central-1' --key-file ~/etcd-owner.key --cluster kubernetes",
+  "--store 's3://etcd-backups/main?region=eu-central-1' --key-file ~/etcd-owner.key --cluster management",
 );
-const VERIFIED = /^ok +Backup of kubernetes: snapshot \S+, revision \d+, proof: proven$/m;
+const VERIFIED = /^ok +Backup of management: snapshot \S+, revision \d+, proof: proven$/m;
 const GENERATED = ['redis', 'api-keys', 'definitions', 'writer-key', 'keeper-key'].map(
   (name) => `etcd-kloset-${name}`,
 );
@@ -38,9 +45,11 @@ describe('the commands of the chapters for a fleet, and of the chart’s page', 
     await cluster().kubectl('taint nodes --all node-role.kubernetes.io/control-plane=:NoSchedule');
     await sh(WRITE_VALUES + APPLY_VALUES);
     await cluster().kubectl('-n etcd-kloset wait --for=condition=Available deployments --all --timeout=0');
-    const output = await sh(test);
-    expect(output).toMatch(VERIFIED);
-    expect(output).toContain('Notification to slack: delivered');
+    expect(await sh(test)).toContain('Notification to slack: delivered');
+    await addManagementKey(cluster());
+    await sh(APPLY_VALUES);
+    await joinManagementCluster(cluster());
+    expect(await sh(test)).toMatch(VERIFIED);
     expect(await sh(`etcd-kloset ls latest /registry/namespaces/ ${STORE}`)).toContain('etcd-kloset');
     await sh(`etcd-kloset restore latest ${STORE} --output ~/snapshot.db`);
     secrets = await readSecrets();
@@ -49,7 +58,7 @@ describe('the commands of the chapters for a fleet, and of the chart’s page', 
   it('print the recovery sheet without `helm test`', async () => {
     const output = await sh(readCommands(CHART_PAGE, 'Argo CD and Flux')[0]!);
     expect(output).toMatch(VERIFIED);
-    expect(output).toContain('Recovery sheet for the cluster kubernetes');
+    expect(output).toContain('Recovery sheet for the cluster management');
   });
 
   it('leave the owner key out of the cluster, and no warning about key files in the log', async () => {
@@ -119,7 +128,7 @@ describe('the commands of the chapters for a fleet, and of the chart’s page', 
       sh(`${APPLY_VALUES.trim()} --set 'config.stores.main.url=${url}' --timeout 90s`),
     ).rejects.toThrow(/deadline exceeded|timed out/);
     await waitFor('the cause in the log', async () => (await sh(READ_LOG)).includes('There is no store in'));
-    expect(await sh(`! ${test}`)).toMatch(/^FAILED +Backup of kubernetes: .*mistyped/m);
+    expect(await sh(`! ${test}`)).toMatch(/^FAILED .*mistyped/m);
   });
 
   it('keep the keys and the store through upgrade, uninstall and reinstall', async () => {

@@ -29,7 +29,7 @@ import {
   waitForVersion,
 } from './support/upgrade.ts';
 import { waitFor } from './support/wait.ts';
-import { prepareForChart, readCommands } from './support/workstation.ts';
+import { prepareForChart, prepareNode, readCommands } from './support/workstation.ts';
 
 const [ROLL_BACK] = readCommands('docs/disaster-recovery.md', 'Roll back an upgrade');
 const ANSWERS = { ') [1]: ': '', 'Type yes: ': 'yes' };
@@ -77,19 +77,13 @@ describe('three kubeadm hosts that the chart backs up', () => {
   it('have a recovery sheet without secrets, and services that cannot read the host files', async () => {
     const cluster = getCluster();
     [images] = await Promise.all([prepareForChart(cluster), encryptSecrets(cluster)]);
-    // Only the member on the first host starts again without its data, so the follower must run there to see that.
+    // Only the first host keeps its name through all disasters.
     sheet = await installChart(cluster, 'cp1');
 
     const ownerKey = await cluster.desk.sh('grep AGE-SECRET etcd-owner.key');
     for (const secret of [ownerKey, S3_CREDENTIALS.AWS_SECRET_ACCESS_KEY])
       expect(sheet).not.toContain(secret);
-    const readableKeys = await cluster.desk.trySh(
-      "kubectl -n etcd-kloset exec deployment/etcd-kloset-api -c api -- grep -rl 'PRIVATE KEY' /etc/etcd-kloset/host-files /host",
-    );
-    expect(readableKeys).toMatchObject({
-      stdout: '',
-      stderr: expect.stringContaining('/host: No such file') as string,
-    });
+    expect(await cluster.kubectl('-n etcd-kloset get pods -o json')).not.toContain('hostPath');
   });
 
   it("are recovered with the command in a critical notification after etcd's data is deleted on all of them", async () => {
@@ -113,7 +107,7 @@ describe('three kubeadm hosts that the chart backs up', () => {
     // The notification cannot know where the operator keeps the owner key.
     const withOwnerKey = command.replace('--key-file identity.txt', '--key-file etcd-owner.key');
     expect(await runAsOperator(`${SIGN_IN}\n${withOwnerKey} --ssh cp1,cp2,cp3`)).toMatch(
-      /Open problems, as in `status`:\s+etcd lost its data: kubernetes was at/,
+      /Open problems, as in `status`:\s+etcd lost its data: management was at/,
     );
     expect(await readMarker(cluster)).toBe('before the loss');
     await expectOneWorkingCluster(cluster, cluster.controlPlanes);
@@ -180,7 +174,7 @@ describe('three kubeadm hosts that the chart backs up', () => {
     const isUpgraded = existsSync(path.join(hosts.share, 'new'));
     const setUp = async (host: Host): Promise<void> => {
       await host.bootBlank();
-      for (const image of images) await host.importImage(image);
+      await prepareNode(host, images);
       if (isUpgraded) await Promise.all([importNewImages(host), installKubelet(host, '/share/new')]);
     };
     await Promise.all([desk.sh(FORGET_INSTALLATION), ...newHosts.map(setUp)]);
@@ -208,6 +202,8 @@ describe('three kubeadm hosts that the chart backs up', () => {
     await expectOneWorkingCluster(cluster, newHosts);
 
     await waitFor('the API of the chart', () => callApi(cluster, 'GET', '/v1/stores'));
-    expect(await runHelmTest(cluster)).toContain('--ssh cp1,cp4,cp5');
+    expect(await waitFor('a backup of the new hosts', () => runHelmTest(cluster))).toContain(
+      '--ssh cp1,cp4,cp5',
+    );
   });
 });

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type TestCluster } from './test-cluster.ts';
 import { waitFor } from './wait.ts';
 
-export const MEGABYTES = Number(process.env['ETCD_KLOSET_MEGABYTES'] ?? 400);
+const MEGABYTES = Number(process.env['ETCD_KLOSET_MEGABYTES'] ?? 400);
 /** Each ConfigMap has 100 kB of hexadecimal text, which compresses to a half. */
 const PER_LIST = 100;
 

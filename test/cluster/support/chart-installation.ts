@@ -10,6 +10,8 @@ const PAGE = 'docs/services/kubernetes.md';
 export const WRITE_VALUES = readCommands(PAGE, 'Write the values').join('');
 export const [APPLY_VALUES] = readCommands(PAGE, 'Install with Helm') as [string];
 const [test] = readCommands(PAGE, 'Test the installation');
+const readManagementCommands = (): string[] =>
+  readCommands('docs/services/management-cluster.md', 'Join it to the fleet');
 
 /** The first values under a heading of the chart's page. */
 export function readChartValues(heading: string): object {
@@ -28,20 +30,41 @@ export async function editValues(
 }
 
 /**
- * Installs the chart as printed, but with a shorter interval of continuous backup.
+ * Adds the management cluster's own join key to the values file.
+ *
+ * @param settings changes to the printed entry
+ */
+export async function addManagementKey(cluster: TestCluster, settings: object = {}): Promise<void> {
+  const entry = JSON.parse(await runInRepository(cluster.desk, readManagementCommands()[0]!)) as object;
+  await editValues(cluster, (values) => {
+    const { joinKeys } = values.config.api;
+    joinKeys.push({ ...entry, ca: joinKeys[0]!['ca'], ...settings });
+    return values;
+  });
+}
+
+/** Joins the cluster in which the chart runs, after {@link addManagementKey} and the Helm command. */
+export async function joinManagementCluster({ desk }: TestCluster, name = 'management'): Promise<void> {
+  await runInRepository(desk, readManagementCommands()[1]!.replace('cluster=management', `cluster=${name}`));
+}
+
+/**
+ * Installs the chart and joins its cluster as printed, but with a shorter interval of continuous backup.
  *
  * @param node the node for all pods
  * @returns the recovery sheet that `helm test` printed
  */
 export async function installChart(cluster: TestCluster, node: string): Promise<string> {
-  await runInRepository(cluster.desk, WRITE_VALUES.replaceAll('follow: 1m', 'follow: 10s'));
+  await runInRepository(cluster.desk, WRITE_VALUES);
+  await addManagementKey(cluster, { follow: '10s' });
   // Cordoning the other nodes is unreliable, because the scheduler's view of them is stale after the API servers restart.
   await editValues(cluster, (values) => ({ ...values, nodeSelector: { 'kubernetes.io/hostname': node } }));
   await runInRepository(cluster.desk, APPLY_VALUES);
+  await joinManagementCluster(cluster);
   return /^Recovery sheet[^]*--rehearse.*$/m.exec(await runHelmTest(cluster))![0];
 }
 
-/** Runs `helm test`, which fails unless it takes a verified backup with host files, and notifies Slack. */
+/** Runs `helm test`, which fails unless it notifies Slack, and takes a verified backup of a cluster that has joined. */
 export function runHelmTest({ desk }: TestCluster): Promise<string> {
   return runInRepository(
     desk,

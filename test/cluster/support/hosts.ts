@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import {
   getToolCacheFolder,
@@ -50,6 +50,13 @@ export class Host {
       if (!(error instanceof CommandFailedError) || error.exitCode === null) throw error;
       return { code: error.exitCode, stdout: error.stdout, stderr: error.stderr };
     }
+  }
+
+  /** Runs a TypeScript program of the repository in this host's network, with the files of this machine. @returns its output */
+  async runInNetwork(program: string, words: readonly string[], env: NodeJS.ProcessEnv): Promise<string> {
+    const [pid] = readFileSync(path.join(this.#hosts.folder, 'hosts', this.name, 'pid'), 'utf8').split(' ');
+    const command = ['--target', pid!, '--net', process.execPath, program, ...words];
+    return (await run('nsenter', command, { env: { PATH: process.env['PATH'], ...env } })).stdout;
   }
 
   /** A relative path starts in the home folder of the host's root user. */

@@ -19,7 +19,7 @@ import { CLUSTER_CACHE, type Hosts, SCRIPTS } from './hosts.ts';
 const { version } = JSON.parse(text('package.json')) as { version: string };
 
 /** The name that the manual uses. */
-const PRODUCT_IMAGE = `registry.example.net/etcd-kloset:${version}`;
+export const PRODUCT_IMAGE = `registry.example.net/etcd-kloset:${version}`;
 const REDIS_IMAGE = `docker.io/library/${/image: (redis:\S+)/.exec(text('docker-compose.yml'))![1]!}`;
 
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';

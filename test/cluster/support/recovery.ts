@@ -85,7 +85,7 @@ export async function encryptSecrets(cluster: TestCluster): Promise<void> {
   expect((await first!.trySh(`grep -qa opensesame ${database}`)).code).toBe(1);
 }
 
-const CURL =
+export const CURL_ETCD =
   'curl -fsS -m 20 --cacert /etc/kubernetes/pki/etcd/ca.crt --cert /etc/kubernetes/pki/etcd/peer.crt --key /etc/kubernetes/pki/etcd/peer.key';
 
 /** How every scenario ends: a new pod runs on the worker, and these hosts, and no others, are the voters of one etcd cluster. */
@@ -95,7 +95,7 @@ export async function expectOneWorkingCluster(cluster: TestCluster, members: rea
   for (const host of members) {
     const answer = JSON.parse(
       await waitFor(`etcd on ${host.name}`, () =>
-        host.sh(`${CURL} -d '{}' https://127.0.0.1:2379/v3/cluster/member/list`),
+        host.sh(`${CURL_ETCD} -d '{}' https://127.0.0.1:2379/v3/cluster/member/list`),
       ),
     ) as {
       header: { cluster_id: string };

@@ -63,7 +63,6 @@ export async function installWithRestores(cluster: TestCluster): Promise<void> {
     },
   ];
   const controller = {
-    kubeadm: { enabled: false },
     controller: { enabled: true },
     config: { api: { keys } },
   };

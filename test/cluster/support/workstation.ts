@@ -17,7 +17,8 @@ const PLACEHOLDERS: readonly (readonly [string, string])[] = [
   ['format: slack,', 'format: slack, allowPrivate: true,'],
   ['format: heartbeat,', 'format: heartbeat, allowPrivate: true,'],
   ['redis.example.net', '10.77.0.1'],
-  ["['10.0.0.0/16:6443']", "['10.77.0.0/24:6443']\n        ca: $(jq -Rs . ~/gateway.crt)"],
+  // The join key names the CA of the Gateway.
+  ["~/join-key.json)'\n", "~/join-key.json)'\n        ca: $(jq -Rs . ~/gateway.crt)\n"],
 ];
 
 export function fillPlaceholders(script: string): string {
