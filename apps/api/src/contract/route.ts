@@ -62,6 +62,8 @@ export interface Route {
     readonly example: unknown;
     /** How many bytes the body may have beyond `api.bodyLimit`. */
     readonly extraBytes?: number;
+    /** What to do about an invalid body, if a program sends it whose user cannot change it. */
+    readonly advice?: string;
   };
   readonly answers: Readonly<Record<number, AnswerShape>>;
   /** The route's specific error codes. {@link listProblemCodes} adds the general ones. */

@@ -123,7 +123,7 @@ async function readValidatedBody(
   if (parseResult.success) return parseResult.data;
   const issues = toValidationIssues('body', parseResult.error);
   throw new ApiError('http.bad-body', summarizeIssues('Invalid request body', issues), {
-    advice: 'See /docs for the schema of the body.',
+    advice: bodyDefinition.advice ?? 'See /docs for the schema of the body.',
     issues,
   });
 }

@@ -100,6 +100,9 @@ const example = {
   },
 };
 
+const advice =
+  'The join job and the services probably have different releases. Fetch the manifest of the join job again and apply it, as docs/upgrading.md describes.';
+
 const tunnelHeaders = z.object({
   'join-secret': secret,
   'join-host-key': hostKey,
@@ -162,7 +165,7 @@ export const checkJoin = defineRoute({
   role: 'join',
   audit: { exempt: 'It writes nothing to the store, and reveals no keys.' },
   params: clusterParams,
-  body: { schema: checkSchema, example },
+  body: { schema: checkSchema, example, advice },
   answers: { 200: { description: 'What the host must do.', schema: checkResultSchema } },
   problems: [
     'join.name-taken',
@@ -185,6 +188,7 @@ export const joinCluster = defineRoute({
   body: {
     schema: updateSchema,
     example,
+    advice,
     extraBytes: MAX_JOINED_HOST_FILES_BYTES + 128 * 1024,
   },
   hasQuota: true,
