@@ -81,12 +81,16 @@ function toDefinitionDocument({ name, number, created, reach: connectionSettings
 }
 
 function formatDefinition({ name, created, reach: connectionSettings }: UnsignedDefinition): string {
-  const { endpoints, tls, auth, storedSecrets } = connectionSettings;
+  const { endpoints, tls, auth, join, storedSecrets } = connectionSettings;
   const tlsFiles = [tls?.caFile, tls?.certFile, tls?.keyFile].filter((file) => file !== undefined);
   return [
     `${name}, as of ${formatTime(created)}`,
     formatFields([
       ['endpoints', endpoints.join(', ')],
+      ['join id', join?.id],
+      ...(join?.hosts ?? []).map(
+        ({ endpoint, key }) => ['join job', `${endpoint}, with the key ${key}`] as const,
+      ),
       [
         'password',
         auth === undefined ? undefined : `${auth.passwordFile ?? 'stored'}, for the user ${auth.user}`,

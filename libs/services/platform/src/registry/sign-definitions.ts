@@ -21,7 +21,7 @@ import {
 export { generateDefinitionKeyPair, parseSigningKey } from './definition-signing-keys.ts';
 export { buildSignedEnvelope } from './definition-envelope.ts';
 
-/** The fields that an administrator reviews before signing: which credentials are sent where. */
+/** The fields that an administrator reviews before signing: which credentials are sent where, and which join jobs are trusted. */
 const reviewedFieldsSchema = z.object({
   store: z.string().optional(),
   endpoints: z.array(z.string()),
@@ -34,6 +34,12 @@ const reviewedFieldsSchema = z.object({
     })
     .optional(),
   auth: z.object({ user: z.string(), passwordFile: z.string().optional() }).optional(),
+  join: z
+    .object({
+      id: z.string(),
+      hosts: z.array(z.object({ endpoint: z.string(), key: z.string() })).optional(),
+    })
+    .optional(),
   storedSecrets: z.object({ credentials: z.object({ fields: z.array(z.string()) }).optional() }).optional(),
 });
 
