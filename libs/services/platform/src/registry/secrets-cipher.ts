@@ -6,7 +6,7 @@ import {
   type KeyRing,
   KlosetStoreError,
 } from '@etcd-kloset/kloset';
-import { type ClusterDefinition } from '../config/cluster-definition.ts';
+import { type ClusterDefinition, hasTunnel } from '../config/cluster-definition.ts';
 import {
   CREDENTIAL_FIELDS,
   type Credentials,
@@ -35,6 +35,9 @@ export interface EncryptedAttachment {
 const MAX_ENCRYPTED_BYTES = 800 * 1024;
 /** The retry delay, which allows for a service that sees a replaced key file a minute later than the API does. */
 const RETRY_AFTER_MS = 60_000;
+/** The API replaces an unreadable key of a tunnel in a job's first round. */
+const RESTART_JOIN_JOB =
+  'restart the join job in that cluster with `kubectl -n kube-system rollout restart daemonset/etcd-kloset-join`';
 
 /** Encrypts and decrypts the credentials and attachments that are stored beside a cluster's definition. */
 export class SecretsCipher {
@@ -136,7 +139,7 @@ export class SecretsCipher {
     throw unreadableCredentialsError(
       definition,
       'cannot be decrypted with the keys of this service',
-      'Give the API, the snapshot workers and the followers the same definitions.credentialsKeyFile, or enter all credentials again.',
+      `Give the API, the snapshot workers and the followers the same definitions.credentialsKeyFile, or ${hasTunnel(definition) ? RESTART_JOIN_JOB : 'enter all credentials again'}.`,
     );
   }
 
