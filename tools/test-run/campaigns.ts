@@ -15,7 +15,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
     'etcd-versions': /\.int-spec\.ts$|\/(data-dir|older-tool|round-trip)\.compat/,
     kubernetes: /\/(kube-apiserver|kube-data|kubernetes-objects|manifests)\.compat/,
     network: /\/(openid-proxy|proxy|quota)\.compat/,
-    upgrade: /\/(policy|previous-release|upgrade)\.compat/,
+    upgrade: /\/(joined-clusters|policy|previous-release|upgrade)\.compat/,
   },
   chaos: {
     recover: /\/recover[^/]*\.e2e-spec/,

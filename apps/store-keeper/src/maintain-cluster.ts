@@ -1,5 +1,6 @@
 /* Describes a job of the maintenance worker to the dispatcher, which the hosts of `setup` use too. */
 import { isDeepStrictEqual } from 'node:util';
+import { isKlosetError } from '@etcd-kloset/errors';
 import { type ClusterTask, type ClusterTaskJob } from '@etcd-kloset/jobs/internal';
 import {
   type Cluster,
@@ -20,6 +21,7 @@ import {
   planRetention,
   recordConfiguredPolicy,
   type RegisteredCluster,
+  releaseOldDefinitions,
   toConfiguredOverrides,
 } from '@etcd-kloset/platform';
 import { type ForgetPlan } from '@etcd-kloset/retention';
@@ -39,7 +41,7 @@ import {
 } from './task-intervals.ts';
 import { withRequestListener } from './worker-slots.ts';
 
-type Context = Pick<Boot, 'config' | 'log' | 'registry' | 'stores'>;
+type Context = Pick<Boot, 'config' | 'definitionKeys' | 'log' | 'registry' | 'stores'>;
 
 /** Covers the difference between the clocks of the worker and the store. */
 const GRACE_MARGIN_MS = 5000;
@@ -143,6 +145,7 @@ export class ClusterMaintainer {
     const { pruneEvery, checkWithin } = storeConfig.maintenance;
     let found: { schedule: TaskSchedule; tasks: readonly MaintenanceTask[] } | undefined;
     if (reader !== undefined) await recordPolicyUnlessUnavailable(context, storeName, reader, definition);
+    if (reader !== undefined) await releaseOldDefinitionsIfPossible(context, reader, definition);
     const [run] = await runDueTasks({
       executor: {
         looksEveryMs: SCHEDULE_INTERVAL_MS,
@@ -250,6 +253,20 @@ async function recordPolicyUnlessUnavailable(
   } catch (error) {
     // The definition may be in another store, whose outage must not stop the prune of this one.
     if (!isStoreOutage(error)) throw error;
+  }
+}
+
+/** A full store refuses the journal entry, and must still be pruned. */
+async function releaseOldDefinitionsIfPossible(
+  { definitionKeys, log }: Context,
+  cluster: Cluster,
+  definition: RegisteredCluster | undefined,
+): Promise<void> {
+  try {
+    await releaseOldDefinitions(cluster, definition, definitionKeys);
+  } catch (error) {
+    if (!isKlosetError(error)) throw error;
+    log.warn('The old definitions of a cluster cannot be deleted yet.', { cluster: definition?.name, error });
   }
 }
 

@@ -102,8 +102,9 @@ function conflictingRecordError(name: string, to: Store): SnapshotOperationError
 /**
  * Copies the cluster configurations, which hold the cluster's name, that the target lacks. A corrupt one is
  * skipped, because the next backup wrote a new one. A configuration whose number already exists in the target is left unchanged.
+ * Those before the target's oldest are not copied, because its prune may have deleted them with their credentials.
  *
- * @param targetConfigNumbers the configuration numbers in the target
+ * @param targetConfigNumbers the configuration numbers in the target, in ascending order
  */
 export async function copyClusterConfigObjects(
   from: Store,
@@ -113,7 +114,7 @@ export async function copyClusterConfigObjects(
   warn: ((sentence: string) => void) | undefined,
 ): Promise<void> {
   for (const configNumber of await listClusterConfigNumbers({ store: from, id: cluster })) {
-    if (targetConfigNumbers.includes(configNumber)) continue;
+    if (targetConfigNumbers.includes(configNumber) || configNumber < (targetConfigNumbers[0] ?? '')) continue;
     const name = clusterConfigObjectName(cluster, Number(configNumber));
     try {
       const bytes = await readObject(from, name, MAX_CONFIG_BYTES, (read) => {

@@ -7,6 +7,7 @@ import {
   putSegment,
   putDamageNote,
   type Store,
+  writeClusterDefinition,
 } from '@etcd-kloset/kloset';
 import { type Storage } from '@etcd-kloset/storage';
 import {
@@ -126,6 +127,16 @@ describe('copying a snapshot', () => {
     await copySnapshot(stores.from, stores.to, place(first), { warn: (sentence) => warnings.push(sentence) });
     expect(warnings).toEqual([expect.stringMatching(/config\/00000001 is damaged/)]);
     expect(await namesIn(stores.to)).toEqual(expect.arrayContaining([...first.names]));
+  });
+
+  it('does not return a configuration that the target has deleted as obsolete', async () => {
+    const { cluster } = stores.test;
+    await writeClusterDefinition(cluster, cluster.name!, { definition: {} }, new Date());
+    await copy(first);
+    const obsoleteName = clusterConfigObjectName(cluster.id, CONFIG);
+    await stores.to.storage.delete(obsoleteName);
+    await copy(second);
+    expect(await namesIn(stores.to)).not.toContain(obsoleteName);
   });
 
   it('completes on the next call after a crash at any request', async () => {

@@ -6,7 +6,7 @@ import {
   hasChangeLog,
   isAboutPin,
   isChangeLogNeededAt,
-  listRetiredConfigNames,
+  listObsoleteConfigNames,
   lockNeededObjects,
   type LockOptions,
   type LockSurvey,
@@ -91,9 +91,12 @@ function createLockDecider(
         ...[...state.deletableIds].filter((id) => !needed.snapshots.has(id)),
         ...(await findLapsedIds(state, policy, needed, signal)),
       ]),
-      expiredConfigNames: needed.isClusterExpired
-        ? await listRetiredConfigNames(cluster, listing.configs)
-        : [],
+      expiredConfigNames: await listObsoleteConfigNames(
+        cluster,
+        listing.configs,
+        state.journal,
+        needed.isClusterExpired,
+      ),
       changeLog: needed.changeLog,
       openSinceMs: findOpenSince(state.history),
       effective,

@@ -6,7 +6,7 @@ import {
   isObjectError,
   type KeyRing,
   KlosetStoreError,
-  listRetiredConfigNames,
+  listObsoleteConfigNames,
   parseIdTime,
   type PruneOptions,
   type PruneReport,
@@ -109,9 +109,12 @@ export function prune(
       changeLog: isChangeLogKnown
         ? needed.changeLog
         : { sinceMs: -Infinity, arrivedSinceMs: -Infinity, orphanedBeforeMs: -Infinity },
-      expiredConfigNames: needed.isClusterExpired
-        ? await listRetiredConfigNames(cluster, listing.configs)
-        : [],
+      expiredConfigNames: await listObsoleteConfigNames(
+        cluster,
+        listing.configs,
+        state.journal,
+        needed.isClusterExpired,
+      ),
       lockDays: effective.policy.lock?.days,
       failures,
       warnings: [

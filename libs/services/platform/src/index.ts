@@ -163,3 +163,4 @@ export {
   startQueueWorker,
 } from './workers/queue-processor.ts';
 export { getKeepForMs } from './retention/backup-lifetime.ts';
+export { releaseOldDefinitions } from './registry/release-old-definitions.ts';

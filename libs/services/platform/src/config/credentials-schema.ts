@@ -63,6 +63,8 @@ export const storedSecretsSchema = z.strictObject({
     .optional(),
   attachments: z.array(z.strictObject({ name: attachmentName, size: z.number().int(), sha256 })),
   hostFiles: z.strictObject({ sha256 }).optional(),
+  /** The versions below this number preceded the cluster's tunnel, and are deleted with their etcd credentials. */
+  obsoleteBefore: z.int().positive().optional(),
 });
 
 export type StoredSecrets = z.infer<typeof storedSecretsSchema>;

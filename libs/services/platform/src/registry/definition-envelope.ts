@@ -192,6 +192,11 @@ export function readUnverifiedLabels(rawEnvelope: unknown): Labels | undefined {
   return z.object({ labels: labelsSchema }).safeParse(readUnverifiedDefinition(rawEnvelope)).data?.labels;
 }
 
+/** The key epoch of the definition's MACs. */
+export function readDefinitionEpoch(rawEnvelope: unknown): number | undefined {
+  return readEnvelope(rawEnvelope)?.epoch;
+}
+
 /** The secrets folder of the definition's author. */
 export function readSecretsFolder(rawEnvelope: unknown): string | undefined {
   return readEnvelope(rawEnvelope)?.secretsFolder;

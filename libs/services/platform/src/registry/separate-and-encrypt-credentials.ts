@@ -1,4 +1,5 @@
-import { type ClusterDefinition } from '../config/cluster-definition.ts';
+import { type StoredDefinition } from '@etcd-kloset/kloset';
+import { type ClusterDefinition, hasTunnel } from '../config/cluster-definition.ts';
 import { type ClusterRequest, type StoredDefinitionInput } from '../config/definition-schema.ts';
 import { PlatformError } from '../errors.ts';
 import { type Author } from './registry-types.ts';
@@ -22,19 +23,19 @@ export interface PreparedDefinition {
 /**
  * Separates a request into the definition to sign and its encrypted credentials and attachments.
  *
- * @param previousEnvelope the verified envelope that the store holds now, if any
+ * @param replaced the verified definition that the store holds now, if any
  * @throws PlatformError `cluster.invalid`, `cluster.credentials-required`, `credentials.unreadable`
  */
 export async function splitDefinitionAndEncryptSecrets(
   request: ClusterRequest,
   author: Author,
-  previousEnvelope: unknown,
+  replaced: StoredDefinition | undefined,
   cipher: SecretsCipher,
   givenHostFiles?: string,
 ): Promise<PreparedDefinition> {
   const { credentials: givenCredentials, attachments: givenAttachments, ...plainFields } = request;
-  const previousDefinition = tryParsePreviousDefinition(previousEnvelope);
-  const previousEncryptedSecrets = readSecretsPayload(previousEnvelope);
+  const previousDefinition = tryParsePreviousDefinition(replaced?.definition);
+  const previousEncryptedSecrets = readSecretsPayload(replaced?.definition);
   const { definition, credentials } = await mergeCredentials(
     parseDefinitionFromRequest(request, author),
     givenCredentials,
@@ -57,7 +58,15 @@ export async function splitDefinitionAndEncryptSecrets(
     encryptedAttachments,
     hostFiles,
   );
-  const definitionToSign = { ...plainFields, tls: plainFields.tls ?? (definition.tls && {}), storedSecrets };
+  const obsoleteBefore =
+    previousDefinition !== undefined && hasTunnel(previousDefinition)
+      ? previousDefinition.storedSecrets?.obsoleteBefore
+      : replaced && replaced.number + 1;
+  const definitionToSign = {
+    ...plainFields,
+    tls: plainFields.tls ?? (definition.tls && {}),
+    storedSecrets: storedSecrets && { ...storedSecrets, ...(hasTunnel(definition) && { obsoleteBefore }) },
+  };
   // Validate again, because some rules also involve the attachments that were kept from the previous definition.
   parseDefinition(definitionToSign, author);
   return {

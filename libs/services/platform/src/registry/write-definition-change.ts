@@ -27,8 +27,8 @@ const MAX_ATTEMPTS = 5;
 
 export interface Written {
   readonly author: Author;
-  /** @param replaced the verified envelope that the store holds now, if any */
-  readonly prepareDefinition: (replaced: unknown) => Promise<PreparedDefinition>;
+  /** @param replaced the verified definition that the store holds now, if any */
+  readonly prepareDefinition: (replaced: StoredDefinition | undefined) => Promise<PreparedDefinition>;
 }
 
 /**
@@ -63,7 +63,7 @@ export async function writeDefinitionChange(
     const preparedChange =
       change === 'removed'
         ? undefined
-        : await change.prepareDefinition(currentVersion > 0 ? storedDefinition?.definition : undefined);
+        : await change.prepareDefinition(currentVersion > 0 ? storedDefinition : undefined);
     let envelope: DefinitionEnvelope | undefined;
     const signForVersion = (number: number): unknown => {
       if (change === 'removed' || preparedChange === undefined) return undefined;
@@ -95,7 +95,7 @@ export async function writeDefinitionChange(
   }
 }
 
-async function isAuthenticDefinition(
+export async function isAuthenticDefinition(
   cluster: Cluster,
   { name, number: version, definition: rawEnvelope }: StoredDefinition,
   keys: DefinitionKeys,

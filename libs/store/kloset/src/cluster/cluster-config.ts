@@ -511,24 +511,6 @@ export async function readRetirementTime(
   return !canVerify || hasValidRetirementMac(cluster, definition) ? definition.created : undefined;
 }
 
-/**
- * Returns the names of the configurations that precede a cluster's retirement. They hold its credentials and host files,
- * and expire with its backups.
- *
- * @param configIds the numbers of the listed configurations
- * @throws StorageError
- */
-export async function listRetiredConfigNames(
-  cluster: Cluster,
-  configIds: readonly string[],
-): Promise<string[]> {
-  const definition = configIds.length > 1 ? await readClusterDefinition(cluster) : undefined;
-  if (definition?.removed !== true) return [];
-  return configIds
-    .filter((id) => Number(id) < definition.number)
-    .map((id) => clusterConfigObjectName(cluster.id, Number(id)));
-}
-
 function hasValidRetirementMac(cluster: Cluster, { created, retirement }: StoredDefinition): boolean {
   if (retirement === undefined) return false;
   try {

@@ -98,7 +98,7 @@ export interface ClusterListing {
   /** The ids of the missing snapshots and segments that have a witness, and when each witness was written. */
   readonly lossWitnesses: ReadonlyMap<string, Date>;
   readonly configs: readonly string[];
-  /** When the oldest configuration was written, by the store's clock. The first backup writes one, which stays until a retired cluster expires. */
+  /** When the oldest configuration was written, by the store's clock. The first backup writes one, which stays until it is obsolete. */
   readonly createdAt?: Date | undefined;
   /** Ids of the copies of `kloset.json` and the key files, and when each was written, by the store's clock. */
   readonly roots: ReadonlyMap<string, Date>;

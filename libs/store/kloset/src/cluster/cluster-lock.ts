@@ -4,8 +4,8 @@ import { clusterConfigObjectName, pruneFenceName, RETENTION_FENCE } from '../for
 import { type Cluster } from './cluster-folder.ts';
 
 /**
- * Finds out how a cluster is locked if the store's address has no `lock=`. It reads the lock of the cluster's first
- * configuration, which every extension renews, and that of its prune fence, because a policy can precede the first backup.
+ * Finds out how a cluster is locked if the store's address has no `lock=`. It takes the longer lock of the cluster's first
+ * configuration and its prune fence, because a policy can precede the first backup, and the configuration can become obsolete.
  * The policy itself would not do, because a copy has the policy of its source.
  *
  * @returns undefined if the address has `lock=`, the cluster is not locked, or the credentials may not read locks
@@ -22,7 +22,8 @@ export async function readInheritedLock(
       ignoreObjectError(lock.getLock(name, { signal }), signal),
     ),
   );
-  const { mode, until } = configLock ?? fenceLock ?? {};
+  const { mode, until } =
+    (+(fenceLock?.until ?? 0) > +(configLock?.until ?? 0) ? fenceLock : configLock) ?? {};
   return until !== undefined && (mode === 'compliance' || mode === 'governance')
     ? { mode, until }
     : undefined;

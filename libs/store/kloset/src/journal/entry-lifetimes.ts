@@ -36,6 +36,7 @@ const LIFETIMES: ReadonlyMap<string, Lifetime> = new Map(
     failure: TRANSIENT,
     incident: RECORD,
     locks: LOCAL_RECORD,
+    obsolete: LOCAL_DECISION,
     override: DECISION,
     pin: DECISION,
     policy: DECISION,

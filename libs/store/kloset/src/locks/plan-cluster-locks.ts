@@ -29,7 +29,7 @@ export interface ClusterLockPlan extends Pick<Cluster, 'store' | 'id'> {
 interface LockDecision {
   /** The snapshots whose locks may expire. */
   readonly releasedIds: ReadonlySet<string>;
-  /** The configurations that expire with the backups of a retired cluster. */
+  /** The result of `listObsoleteConfigNames`. */
   readonly expiredConfigNames?: readonly string[];
   readonly changeLog: Pick<NeededChangeLog, 'sinceMs' | 'gaps'>;
   /** Future restore points build on the segments from this time on. */

@@ -15,7 +15,7 @@ import { deleteDiscardedObjects } from './delete-leftovers.ts';
 
 /**
  * Deletes the markers and notes of objects that are gone, old root file copies, obsolete deletion lists,
- * and the definitions of an expired cluster.
+ * and obsolete configurations.
  */
 export async function deleteObsoleteMetadata(
   run: PruneRun,

@@ -8,7 +8,7 @@ export interface PruneDecision {
   /** The snapshots that must stay even if they are forgotten, with the reasons. */
   readonly snapshots: ReadonlyMap<string, readonly string[]>;
   readonly changeLog: NeededChangeLog;
-  /** The configurations that expire with the backups of a retired cluster. */
+  /** The result of `listObsoleteConfigNames`. */
   readonly expiredConfigNames?: readonly string[];
   /** The policy's lock period. Prune does not wait for a lock that is far longer. */
   readonly lockDays?: number | undefined;
