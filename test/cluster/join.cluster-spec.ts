@@ -200,7 +200,8 @@ describe('three kubeadm hosts that accept no connection from the services', () =
       await onAllHosts('kill -STOP $(ps -o pid= -C etcd)');
       await onAllHosts('rm -r /var/lib/etcd/member; kill -KILL $(ps -o pid= -C etcd)');
     });
-    expect(page.code).toBe('etcd.data-lost');
+    // Depending on their manifests, the empty members form one new cluster or several.
+    expect(`${page.title} ${page.cause}`).toMatch(/lost (its|their) data/);
 
     await recoverAsPaged(page);
     expect(await readMarker(cluster())).toBe('before the loss of all data');

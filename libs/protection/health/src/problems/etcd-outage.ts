@@ -1,6 +1,5 @@
 /* The rule that reports etcd itself as the cause when no host can take a backup. */
 import { type BackupEvidence, type Failure, type QuorumLoss, type Readiness } from './evidence.ts';
-import { findFailureReason } from './failure-reasons.ts';
 import { JOIN_LOG_COMMAND } from './join-findings.ts';
 import { asSentence, type Finding, formatTruncatedList } from './problem.ts';
 
@@ -62,7 +61,10 @@ export function findEtcdOutage(
   memberNames: readonly string[] = [],
 ): Finding | undefined {
   const witness = obstacles.find(({ quorumLoss }) => quorumLoss !== undefined);
-  if (witness === undefined && !obstacles.every(isEtcdOutage)) return undefined;
+  const split = obstacles.find(
+    ({ code, host }) => code === 'etcd.different-clusters' && host === API_REPORTER,
+  );
+  if (witness === undefined && split === undefined && !obstacles.every(isEtcdOutage)) return undefined;
   // Hosts that notice the outage later must arrive at the same start, because it identifies the incident.
   const outage = { code: 'etcd.unavailable', since: obstacles.at(-1)!.since } as const;
   const knownMembers =
@@ -76,6 +78,14 @@ export function findEtcdOutage(
       cause: `etcd has lost its quorum, and accepts no writes.${describeMembers(witness.quorumLoss) ?? knownMembers}`,
       remedy: `Nothing is lost if a majority of the members starts again with its data. ${RECOVER_HINT}`,
       isConfirmed: obstacles.some(isConfirmedObstacle) || undefined,
+    };
+  // A member that starts without data founds the cluster that its own manifest describes.
+  if (split !== undefined)
+    return {
+      ...outage,
+      reason: 'members in different clusters',
+      cause: `The members no longer form one cluster, so some or all have probably lost their data: ${asSentence(split.message)}${knownMembers}`,
+      remedy: `If the cluster's endpoints were changed, correct them. Otherwise recover the cluster. ${RECOVER_HINT}`,
     };
   const newest = obstacles[0]!;
   if (isStateUnknown(newest))
