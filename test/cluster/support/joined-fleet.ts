@@ -21,7 +21,7 @@ import { type TestCluster } from './test-cluster.ts';
 import { waitFor } from './wait.ts';
 import { readCommands } from './workstation.ts';
 
-export type Cluster = components['schemas']['Cluster'];
+type Cluster = components['schemas']['Cluster'];
 type ApiSettings = NonNullable<ConfigurationInput['api']>;
 
 export const JOIN_PAGE = 'docs/services/add-clusters.md';
