@@ -7,7 +7,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import path from 'node:path';
-import { connectEtcd } from '@etcd-kloset/etcd';
+import { connectEtcd, readRangeInPages } from '@etcd-kloset/etcd';
 import { type SnapshotSummary } from '@etcd-kloset/kloset';
 import { backupCluster } from '@etcd-kloset/backup';
 import {
@@ -217,15 +217,7 @@ async function measureEtcdRequests(endpoints: readonly string[]): Promise<EtcdRe
   const begun = performance.now();
   await client.hashKV(member!, 0n);
   const hashed = performance.now();
-  const noEnd = Uint8Array.of(0);
-  for (let key = noEnd, more = true; more;) {
-    const page = await client.readKeysOnlyPage({ key, rangeEnd: noEnd, limit: 10_000 });
-    key = Uint8Array.of(
-      ...page.bytes.subarray(page.places[page.count * 2 - 2], page.places[page.count * 2 - 1]),
-      0,
-    );
-    more = page.more;
-  }
+  await Array.fromAsync(readRangeInPages({}, (part) => client.readKeysOnlyPage({ ...part, limit: 10_000 })));
   client.close();
   return { hash: hashed - begun, list: performance.now() - hashed };
 }

@@ -21,7 +21,11 @@ export class ExportFolder {
     });
   }
 
-  /** @param name relative to the folder */
+  /**
+   * Creates a file with this content, and any missing parent folders. It fails if the file exists.
+   *
+   * @param name the file's path, relative to the export folder
+   */
   writeFile(name: string, content: Uint8Array | string): void {
     const descriptor = this.#createFile(name);
     try {

@@ -20,6 +20,7 @@ export { EtcdError, UNREACHABLE_CODES } from './client/etcd-error.ts';
 export { readClientCertificateExpiry } from './client/tls-files.ts';
 export { type V2Data, type WriteTotals } from './client/http-get.ts';
 export { type FoundKeys, type KeyPage, type KeyWrite, type StoredKey } from './client/key-value-types.ts';
+export { getKeyAtIndex, readRangeInPages } from './client/range-pages.ts';
 export { findFullestMember, type RankedMember } from './client/rank-members.ts';
 export { serveMember } from './client/tunnel/serve-member.ts';
 export { TunnelKey } from './client/tunnel/tunnel-keys.ts';

@@ -14,13 +14,20 @@ const MAX_WRITE_BYTES = 1.5 * 1024 * 1024;
 /** Rows take up to this many times their size in the database, because its pages are not full. */
 const MAX_PAGE_OVERHEAD_FACTOR = 2;
 
-/** Measures how much the database has grown since a snapshot. A compaction or defragmentation in between lowers the result. */
-export function measureGrowthBytes(
-  { etcd, stream }: Pick<SnapshotSummary, 'etcd' | 'stream'>,
+interface DatabaseSize {
+  /** The bytes in use on the fullest member. */
+  readonly databaseBytes: number;
+  /** The growth since a snapshot. A compaction or defragmentation in between lowers it. */
+  readonly growthBytes: number;
+}
+
+export function measureDatabase(
   members: readonly RankedMember[],
-): number {
-  const bytesInUse = findFullestMember(members)?.status?.dbSizeInUse ?? 0;
-  return Math.max(0, bytesInUse - (etcd.database?.bytesInUse ?? stream.bytes));
+  { etcd, stream }: Pick<SnapshotSummary, 'etcd' | 'stream'>,
+): DatabaseSize {
+  const databaseBytes = findFullestMember(members)?.status?.dbSizeInUse ?? 0;
+  const growthBytes = Math.max(0, databaseBytes - (etcd.database?.bytesInUse ?? stream.bytes));
+  return { databaseBytes, growthBytes };
 }
 
 /**
@@ -38,9 +45,7 @@ export async function requireAffordableCatchUp(
 ): Promise<void> {
   // Each test saves the requests of the next one, so an ordinary reconnection makes none.
   if (!isTooCostlyToWatch({ revisions, bytes: revisions * MAX_WRITE_BYTES }, 0)) return;
-  const members = await rankSnapshotSources(client);
-  const databaseBytes = findFullestMember(members)?.status?.dbSizeInUse ?? 0;
-  const growthBytes = measureGrowthBytes(snapshot, members);
+  const { databaseBytes, growthBytes } = measureDatabase(await rankSnapshotSources(client), snapshot);
   if (!isTooCostlyToWatch({ revisions, bytes: growthBytes }, databaseBytes)) return;
   const bytes = Math.max(0, growthBytes - (await measureReceivedBytes()) * MAX_PAGE_OVERHEAD_FACTOR);
   if (isTooCostlyToWatch({ revisions, bytes }, databaseBytes)) throw tooFarBehindError(revisions);

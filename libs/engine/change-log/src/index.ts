@@ -1,5 +1,5 @@
 export { classifyKey, getResourceKind } from './write-activity-counter.ts';
-export { measureGrowthBytes } from './backlog-size.ts';
+export { measureDatabase } from './backlog-size.ts';
 export { describeMemberHashMismatch } from './collect-member-hashes.ts';
 export { type ChangeLogGap, findDifferingSegments } from './compare-segments.ts';
 export { type DataLoss, findDataLoss, sharesClusterIdOrPeerUrl } from './data-loss.ts';

@@ -1,9 +1,9 @@
-import { type EtcdClient, type KeyPage, type StoredKey } from '@etcd-kloset/etcd';
+import { type EtcdClient, getKeyAtIndex, type KeyPage, type StoredKey } from '@etcd-kloset/etcd';
 import { type LoadTable, type RowChunk } from '@etcd-kloset/kloset';
 import { HASH, LENGTH, type PositionSet, ROW_U32, RowRuns, SUB } from '@etcd-kloset/mvcc';
 import { startsWith } from '@etcd-kloset/snapshot-io';
 import { Sample, type SampledKey, toSampledKey } from '../4-store/key-sample.ts';
-import { getKeyAtIndex, listLiveKeys, encodeKeyAsRow } from './live-keys.ts';
+import { listLiveKeys, encodeKeyAsRow } from './live-keys.ts';
 import { type ChangeRange } from './change-range.ts';
 import { UnknownOrder } from './fallback-errors.ts';
 import { type SubRevisionLookup } from './sub-revisions.ts';

@@ -1,6 +1,6 @@
 /* Decides which revisions an incremental snapshot reads, and whether that is cheaper for etcd than a full snapshot. */
-import { measureGrowthBytes } from '@etcd-kloset/change-log';
-import { type EtcdClient, findFullestMember, isTooCostlyToWatch, type RankedMember } from '@etcd-kloset/etcd';
+import { measureDatabase } from '@etcd-kloset/change-log';
+import { type EtcdClient, isTooCostlyToWatch, type RankedMember } from '@etcd-kloset/etcd';
 import { type BasisSnapshot } from './require-usable-parent.ts';
 import { tooManyChangesError } from './watch-writes.ts';
 
@@ -44,15 +44,17 @@ export function requireAffordableChanges(
   maxBytes: number,
 ): void {
   const revisions = reachedRevision - watchAfterRevision;
-  const growthBytes = measureGrowthBytes(parent.summary, members);
+  const { databaseBytes, growthBytes } = measureDatabase(members, parent.summary);
   // A database does not grow if its compactions free as much as its clients write.
   const bytes = Math.max(growthBytes, keepsParentRows ? 0 : revisions * measureBytesPerRevision(parent));
-  const databaseBytes = findFullestMember(members)?.status?.dbSizeInUse ?? 0;
   if (growthBytes > maxBytes || isTooCostlyToWatch({ revisions, bytes }, databaseBytes))
     throw tooManyChangesError();
 }
 
-/** The average size of the revisions that were not yet compacted in a snapshot. It omits the chunk in which they begin. */
+/**
+ * Estimates how many bytes the cluster writes per revision, from the snapshot's rows after its compaction revision. Only
+ * the sizes of whole chunks are known, so a chunk that also has older rows is not counted, and the estimate can be too low.
+ */
 function measureBytesPerRevision({ summary: { revision, compactRevision }, chunks }: BasisSnapshot): number {
   const historyBytes = chunks
     .filter(({ firstMain }) => firstMain > compactRevision)

@@ -82,10 +82,7 @@ async function* iteratePossiblyChangedKeys(
 
 /** Merges the entries of both views by key. */
 async function* mergeByKey(a: KeyView, b: KeyView, range: KeyRange): AsyncGenerator<Pair> {
-  const [leftCursor, rightCursor] = [
-    new EntryCursor(a, { ...range, similarView: b }),
-    new EntryCursor(b, { ...range, similarView: a }),
-  ];
+  const [leftCursor, rightCursor] = [new EntryCursor(a, range), new EntryCursor(b, range)];
   try {
     for (;;) {
       const beforeEntry = leftCursor.current ?? (await leftCursor.loadCurrentEntry());

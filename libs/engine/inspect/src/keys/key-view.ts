@@ -33,8 +33,6 @@ export interface KeyRange {
   readonly prefix?: Uint8Array | undefined;
   /** Only keys that sort after this one. */
   readonly after?: Uint8Array | undefined;
-  /** A view with about the same keys. A live cluster lists its keys faster with one, and the result is the same. */
-  readonly similarView?: Pick<KeyView, 'entries'> | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 

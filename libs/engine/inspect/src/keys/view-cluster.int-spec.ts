@@ -6,7 +6,7 @@ import {
   requireEtcd,
   testedEtcdVersions,
 } from '@etcd-kloset/testing';
-import { type KeyEntry, type KeyRange, type KeyView } from './key-view.ts';
+import { type KeyEntry, type KeyRange } from './key-view.ts';
 import { type ClusterView, viewCluster } from './view-cluster.ts';
 import { type ViewOptions } from './view-snapshot.ts';
 
@@ -72,20 +72,7 @@ for (const version of testedEtcdVersions()) {
         truth.kvs.map((each) => formatLine(each.key.toString('latin1'), each)).join('\n'),
       );
 
-      // The similar view lacks most keys of the cluster, and has many that the cluster lacks.
-      const similarKeys = ['/many/2', '/many/2000', '/many/2000-absent', '/much/15', '/none'];
-      const similarView: Pick<KeyView, 'entries'> = {
-        async *entries() {
-          for (const latin1Key of similarKeys)
-            yield await Promise.resolve(new Array<KeyEntry>(9000).fill({ ...entries[0]!, latin1Key }));
-        },
-      };
-      const guided = await all(looked, { similarView });
-      expect(guided.map(({ latin1Key }) => latin1Key).join()).toBe(
-        entries.map(({ latin1Key }) => latin1Key).join(),
-      );
-
-      const wanted = guided.filter((_, i) => i % 3000 !== 3).reverse();
+      const wanted = entries.filter((_, i) => i % 3000 !== 3).reverse();
       const wrong: string[] = [];
       let read = 0;
       await looked.readValues(wanted, (at, value) => {

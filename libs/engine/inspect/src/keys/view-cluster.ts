@@ -4,10 +4,10 @@ import {
   type EtcdConnection,
   EtcdError,
   type FoundKeys,
+  readRangeInPages,
   type StoredKey,
 } from '@etcd-kloset/etcd';
 import { forEachConcurrently, unlessAborted } from '@etcd-kloset/timing';
-import { type KeyBounds } from '@etcd-kloset/kloset';
 import { KNOWN_PREFIXES, SnapshotOperationError, inferApiServerPrefix } from '@etcd-kloset/snapshot-io';
 import {
   toKeyBounds,
@@ -24,12 +24,8 @@ export interface ClusterView extends KeyView {
   readonly clusterId: string;
 }
 
-/**
- * etcd counts all keys of the range for every page, regardless of the limit, so few large pages are fastest.
- */
+/** Each page costs a member more than its keys, so a few large pages are fastest. */
 const PAGE_KEYS = 10_000;
-/** How many keys of a similar view one range holds. It leaves room in the page for the keys that only the cluster has. */
-const RANGE_KEYS = 8000;
 const FIRST_VALUES = 16;
 const MOST_VALUES = 1000;
 /**
@@ -41,7 +37,6 @@ const RUNS_AT_ONCE = 8;
 const MOST_KEYS_PER_RUN = 8000;
 /** How many top-level folders are probed for the keys of a Kubernetes API server. */
 const MOST_FOLDERS = 64;
-const NO_END = Uint8Array.of(0);
 
 /**
  * Opens a view of a live cluster at one revision. `close` ends the connection.
@@ -89,7 +84,7 @@ class LiveView implements ClusterView {
   async detectKubernetesPrefixes(): Promise<void> {
     let startKey = '/';
     for (let probedFolderCount = 0; probedFolderCount < MOST_FOLDERS; probedFolderCount++) {
-      const { keys } = await this.#readKeyPage(this, { from: startKey, to: '0' }, { limit: 1 });
+      const { keys } = await this.#readKeyPage(this, { ...encodeBounds(startKey, '0'), limit: 1 });
       const [firstKey] = keys;
       if (firstKey === undefined) return;
       const key = decodeLatin1(firstKey.key);
@@ -107,23 +102,20 @@ class LiveView implements ClusterView {
   async *entries(range: KeyRange = {}): AsyncGenerator<readonly KeyEntry[]> {
     const listingIdentity: Listing = { revision: this.revision };
     let positionInListing = 0;
-    for await (const bounds of splitRange(range)) {
-      let startKey = bounds.from;
-      for (let hasMore = true; hasMore;) {
-        const page = await unlessAborted(
-          this.#readKeyPage(
-            listingIdentity,
-            { ...bounds, from: startKey },
-            { limit: PAGE_KEYS, keysOnly: true },
-          ),
+    const { from, to } = toKeyBounds(range);
+    const pages = readRangeInPages(
+      {
+        key: from ? Buffer.from(from, 'latin1') : undefined,
+        rangeEnd: to ? Buffer.from(to, 'latin1') : undefined,
+      },
+      (part) =>
+        unlessAborted(
+          this.#readKeyPage(listingIdentity, { ...part, limit: PAGE_KEYS, keysOnly: true }),
           range.signal,
-        );
-        const entries = page.keys.map((each) => new LiveEntry(each, listingIdentity, positionInListing++));
-        if (entries.length > 0) yield entries;
-        hasMore = page.more;
-        startKey = `${entries.at(-1)?.latin1Key ?? ''}\0`;
-      }
-    }
+        ),
+    );
+    for await (const { keys } of pages)
+      if (keys.length > 0) yield keys.map((each) => new LiveEntry(each, listingIdentity, positionInListing++));
   }
 
   /** Reads adjacent keys with range requests of about `ANSWER_BYTES` each. */
@@ -179,18 +171,10 @@ class LiveView implements ClusterView {
   /** Returns fewer keys than `limit` if the response would otherwise be too large. */
   async #readKeyPage(
     listing: Listing,
-    { from = '', to }: KeyBounds,
-    { limit, keysOnly }: { readonly limit: number; readonly keysOnly?: boolean },
+    query: Omit<Parameters<EtcdClient['readKeyValuePage']>[0], 'revision'>,
   ): Promise<FoundKeys> {
     try {
-      return await this.#client.readKeyValuePage({
-        // etcd rejects an empty key, so start at the smallest valid one.
-        key: from === '' ? NO_END : Buffer.from(from, 'latin1'),
-        rangeEnd: to === undefined ? NO_END : Buffer.from(to, 'latin1'),
-        revision: BigInt(listing.revision),
-        limit,
-        keysOnly,
-      });
+      return await this.#client.readKeyValuePage({ ...query, revision: BigInt(listing.revision) });
     } catch (error) {
       throw translateRevisionError(error, listing.revision);
     }
@@ -200,8 +184,8 @@ class LiveView implements ClusterView {
   async #readAdjacentValues(entries: readonly LiveEntry[]): Promise<readonly StoredKey[]> {
     try {
       const [{ latin1Key, listing: listingIdentity }] = entries as [LiveEntry];
-      const bounds = { from: latin1Key, to: `${entries.at(-1)!.latin1Key}\0` };
-      return (await this.#readKeyPage(listingIdentity, bounds, { limit: entries.length })).keys;
+      const bounds = encodeBounds(latin1Key, `${entries.at(-1)!.latin1Key}\0`);
+      return (await this.#readKeyPage(listingIdentity, { ...bounds, limit: entries.length })).keys;
     } catch (error) {
       if (!(error instanceof SnapshotOperationError) || error.code !== 'moment.compacted') throw error;
       const currentKeyValues: StoredKey[] = [];
@@ -215,23 +199,8 @@ class LiveView implements ClusterView {
   }
 }
 
-/**
- * Splits a range at the keys of a similar view, so that each part needs about one page. Otherwise etcd's counting makes the
- * time of a listing grow with the square of the number of keys.
- */
-async function* splitRange({ similarView, ...range }: KeyRange): AsyncGenerator<KeyBounds> {
-  const bounds = toKeyBounds(range);
-  let { from } = bounds;
-  if (similarView !== undefined && !(similarView instanceof LiveView)) {
-    let keyCount = 0;
-    for await (const entries of similarView.entries(range)) {
-      if ((keyCount += entries.length) < RANGE_KEYS) continue;
-      const to = entries.at(-1)!.latin1Key;
-      yield { from, to };
-      [from, keyCount] = [to, 0];
-    }
-  }
-  yield { ...bounds, from };
+function encodeBounds(from: string, to: string): { key: Uint8Array; rangeEnd: Uint8Array } {
+  return { key: Buffer.from(from, 'latin1'), rangeEnd: Buffer.from(to, 'latin1') };
 }
 
 /** Identifies one listing of keys at one revision. */

@@ -1,5 +1,5 @@
 import { formatCount, formatCountWithNoun } from '@etcd-kloset/errors';
-import { type EtcdClient } from '@etcd-kloset/etcd';
+import { type EtcdClient, readRangeInPages } from '@etcd-kloset/etcd';
 import { createSecretReadCheck, KubernetesError, type SecretReadProblem } from '@etcd-kloset/kubernetes';
 import { type ApiServerPlan, type RehearsalCheck } from './job.ts';
 
@@ -19,16 +19,15 @@ export async function checkSecrets(
   try {
     const findProblem = createSecretReadCheck(encryptionConfig);
     const rangeEnd = Buffer.from(secretKeyPrefix.replace(/\/$/, '0'));
-    for (let start = Buffer.from(secretKeyPrefix); ;) {
-      const { keys, more } = await client.readKeyValuePage({ key: start, rangeEnd, limit: PAGE_KEYS });
+    for await (const { keys } of readRangeInPages({ key: Buffer.from(secretKeyPrefix), rangeEnd }, (part) =>
+      client.readKeyValuePage({ ...part, limit: PAGE_KEYS }),
+    )) {
       secretCount += keys.length;
       for (const { key, value } of keys) {
         const problem = findProblem(key, value);
         if (problem !== undefined)
           problems.push({ ...problem, secret: Buffer.from(key).toString().slice(secretKeyPrefix.length) });
       }
-      if (!more) break;
-      start = Buffer.concat([keys.at(-1)!.key, Buffer.of(0)]);
     }
   } catch (error) {
     if (!(error instanceof KubernetesError)) throw error;

@@ -1,16 +1,15 @@
 import { createHash } from 'node:crypto';
-import { connectEtcd, type EtcdClient } from '@etcd-kloset/etcd';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
-import { getKeyAtIndex, listLiveKeys } from './live-keys.ts';
+import { type EtcdClient } from './client.ts';
+import { connectEtcd } from './connect-etcd.ts';
+import { getKeyAtIndex, readRangeInPages } from './range-pages.ts';
 
 const KEY_COUNT = 3000;
-/** Rows of this size make a page 20 keys long. */
-const ROW_BYTES = (64 * 1024 * 1024) / 20;
-const PAGE_COUNT = KEY_COUNT / 20;
+const PAGE_KEYS = 20;
 
 const hash = (index: number): Buffer => createHash('sha256').update(String(index)).digest();
 
-await describeWith(requireEtcd('3.5'), 'a listing of all keys', () => {
+await describeWith(requireEtcd('3.5'), 'a listing of keys', () => {
   let etcd: EtcdCluster;
   let client: EtcdClient;
   beforeAll(async () => {
@@ -49,18 +48,26 @@ await describeWith(requireEtcd('3.5'), 'a listing of all keys', () => {
       );
     const revision = await client.linearizableRevision();
     let [requests, countedKeys] = [0, 0];
-    const readKeysOnlyPage: EtcdClient['readKeysOnlyPage'] = async (query) => {
-      requests++;
-      countedKeys += await client.countKeys(revision, query);
-      return client.readKeysOnlyPage(query);
-    };
     const listed: string[] = [];
-    for await (const page of listLiveKeys({ readKeysOnlyPage }, Number(revision), ROW_BYTES, undefined))
+    for await (const page of readRangeInPages({}, async (part) => {
+      requests++;
+      countedKeys += await client.countKeys(revision, part);
+      return client.readKeysOnlyPage({ ...part, limit: PAGE_KEYS });
+    }))
       for (let index = 0; index < page.count; index++)
         listed.push(Buffer.from(getKeyAtIndex(page, index)).toString('hex'));
-    expect(listed).toEqual(keys.map((key) => key.toString('hex')).sort());
+    const sortedKeys = keys.map((key) => key.toString('hex')).sort();
+    expect(listed).toEqual(sortedKeys);
     // With ranges that have no end, etcd would count each key 75 times.
     expect(countedKeys / KEY_COUNT).toBeLessThan(15);
-    expect(requests).toBeLessThan(2 * PAGE_COUNT);
+    expect(requests).toBeLessThan((2 * KEY_COUNT) / PAGE_KEYS);
+
+    const [key, rangeEnd] = [1001, 1490].map((index) => Buffer.from(sortedKeys[index]!, 'hex'));
+    const listedInRange: string[] = [];
+    for await (const page of readRangeInPages({ key, rangeEnd }, (part) =>
+      client.readKeyValuePage({ ...part, limit: PAGE_KEYS }),
+    ))
+      listedInRange.push(...page.keys.map((each) => Buffer.from(each.key).toString('hex')));
+    expect(listedInRange).toEqual(sortedKeys.slice(1001, 1490));
   });
 });
