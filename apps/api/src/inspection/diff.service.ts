@@ -1,3 +1,4 @@
+import { tmpdir } from 'node:os';
 import {
   toTextOrBase64Field,
   type Change,
@@ -171,6 +172,10 @@ export class DiffService {
         const options = {
           opener: decryptor,
           signal,
+          spoolSpace: {
+            folder: this.readLimits.spoolFolder ?? tmpdir(),
+            reserve: (bytes: number) => this.readLimits.spool.reserve(exportSlot.callerName, bytes),
+          },
           withNoise: includeNoise,
           prefix: decodeQueryBytes(prefix, base64),
           isWanted:

@@ -1,13 +1,11 @@
 import { escapeForTerminal } from '@etcd-kloset/errors';
 import {
   findRevisionBeforeDeletion,
-  type CompareOptions,
+  batchEntriesByChunk,
   exportObjects,
   createNamespaceKeyFilter,
   isInKeyRange,
-  type KeyEntry,
   formatKey,
-  type KeyView,
   decodeLatin1,
   requireOneKubernetesCluster,
   readApiServicesAndCrds,
@@ -34,7 +32,7 @@ interface ExportQuery extends ViewQuery {
   readonly showSecrets: boolean;
 }
 
-/** Keys are exported in batches of this size. Each batch reads its chunks once. */
+/** Limits the memory that the entries of an export take. */
 const KEYS_AT_ONCE = 128 * 1024;
 const MOST_NOTES = 1000;
 
@@ -82,11 +80,8 @@ export class ExportService {
             );
           let hasEntries = false;
           const addFiles: Parameters<typeof writeTar>[1] = async (add) => {
-            for await (const entries of batchEntries(view, {
-              prefix: keyPrefix,
-              isWanted: namespaceFilter,
-              signal,
-            })) {
+            const range = { prefix: keyPrefix, isWanted: namespaceFilter, signal };
+            for await (const entries of batchEntriesByChunk(view, range, KEYS_AT_ONCE)) {
               await this.reader.auditRead(caller, foundSnapshot, entries, !showSecrets);
               if (!hasEntries) {
                 hasEntries = true;
@@ -128,20 +123,6 @@ export class ExportService {
         if (!signal.aborted) throw error;
       });
   }
-}
-
-async function* batchEntries(
-  view: KeyView,
-  { isWanted, ...range }: Pick<CompareOptions, 'prefix' | 'isWanted' | 'signal'>,
-): AsyncGenerator<readonly KeyEntry[]> {
-  let batch: KeyEntry[] = [];
-  for await (const entryBlock of view.entries(range)) {
-    for (const entry of entryBlock) if (isWanted?.(entry.latin1Key) !== false) batch.push(entry);
-    if (batch.length < KEYS_AT_ONCE) continue;
-    yield batch;
-    batch = [];
-  }
-  if (batch.length > 0) yield batch;
 }
 
 /** Collects the contents of the archive's NOTES.txt. */

@@ -6,11 +6,11 @@ import {
   type SnapshotStream,
   type StreamOptions,
   buildGenericEtcdutlCommand,
-  determineVerificationStatus,
   newClusterToken,
   openSnapshot,
   streamThroughSpool,
   streamSnapshot,
+  verifyAndPrepareRowsAndLeases,
 } from '@etcd-kloset/restore';
 import { planRevisionBump, withStateBeforePoint } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
@@ -127,10 +127,10 @@ export class DownloadService {
           prefix === undefined ? snapshot : await narrowToPrefix(snapshot, prefix, signal),
           revision,
         );
-        const verification = await determineVerificationStatus(state);
+        const { snapshot: preparedState, verification } = await verifyAndPrepareRowsAndLeases(state, signal);
         if (isLatest === true) requireUncontradictedReplay(state, verification);
         response.set('X-Kloset-Verification', verification.status);
-        return prefix === undefined && transform !== undefined ? transform(state) : state;
+        return prefix === undefined && transform !== undefined ? transform(preparedState) : preparedState;
       };
       const options = { revision, bumpRevision, partOf: transformSnapshot };
       snapshotStream = await streamSnapshot(store, ring, view.id, view.cluster, signal, options);
@@ -181,7 +181,7 @@ export function tooManyDownloadsError(): ApiError {
 interface SendSnapshotOptions extends Omit<StreamOptions, 'partOf'> {
   /** Restricts the file to keys with this prefix. */
   readonly prefix: Uint8Array | undefined;
-  /** Changes a snapshot that is sent without a prefix. */
+  /** Changes a snapshot that is sent without a prefix. It gets a result of `verifyAndPrepareRowsAndLeases`. */
   readonly transform?: StreamOptions['partOf'];
   /** Whether the restore point was requested as `latest`, so that nobody has accepted doubtful data. */
   readonly isLatest?: boolean | undefined;

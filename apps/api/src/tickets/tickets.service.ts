@@ -1,7 +1,7 @@
 import { emitEvent, type RedisHandle } from '@etcd-kloset/jobs/internal';
 import { type OpenedSnapshot } from '@etcd-kloset/snapshot-io';
 import { BOOT, type Boot, PlatformError, type Principal } from '@etcd-kloset/platform';
-import { openSnapshot, verifyAndPrepareRowsAndLeases, withAuthFromSnapshot } from '@etcd-kloset/restore';
+import { openSnapshot, withAuthFromSnapshot } from '@etcd-kloset/restore';
 import { planLeases } from '@etcd-kloset/restore-plan';
 import { Inject, Injectable } from '@nestjs/common';
 import { type Request, type Response } from 'express';
@@ -143,8 +143,7 @@ async function withoutExpiredLeases(
   leaseAgeSeconds: number | undefined,
 ): Promise<OpenedSnapshot> {
   if (leaseAgeSeconds === undefined) return state;
-  const { snapshot } = await verifyAndPrepareRowsAndLeases(state);
-  const plan = await planLeases(snapshot, undefined, { endsLeases: true, leaseAgeSeconds });
+  const plan = await planLeases(state, undefined, { endsLeases: true, leaseAgeSeconds });
   // The download has already reported the verification, which covers the keys that are left out.
   return { ...plan.snapshot, verify: undefined };
 }

@@ -94,7 +94,7 @@ async function printDifferences(
     const omittedNoiseCounts = { key: 0, object: 0 };
     const changes = iterateChangesBetween(before.view, after.view, {
       ...range,
-      spoolFolder,
+      spoolSpace: { folder: spoolFolder },
       withNoise: includeNoise,
       onNoise: (noiseKind) => omittedNoiseCounts[noiseKind]++,
       signal,

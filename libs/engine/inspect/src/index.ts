@@ -1,3 +1,4 @@
+export { batchEntriesByChunk } from './keys/batch-entries-by-chunk.ts';
 export {
   type Change,
   iterateChangesBetween,

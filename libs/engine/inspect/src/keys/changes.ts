@@ -48,7 +48,7 @@ export interface Change {
 
 export interface ChangesOptions extends Pick<
   CompareOptions,
-  'prefix' | 'signal' | 'isWanted' | 'spoolFolder'
+  'prefix' | 'signal' | 'isWanted' | 'spoolSpace'
 > {
   /** Decrypts values that Kubernetes encrypted at rest. */
   readonly opener: ValueDecryptor;
@@ -119,17 +119,17 @@ function buildNoiseFilteringOptions(
   {
     prefix,
     signal,
-    spoolFolder,
+    spoolSpace,
     isWanted: isKeyWanted,
     withNoise: includesNoisyChanges = false,
     onNoise: onNoisyChangeSkipped,
   }: Omit<ChangesOptions, 'opener'>,
 ): CompareOptions {
-  if (includesNoisyChanges) return { prefix, signal, spoolFolder, isWanted: isKeyWanted };
+  if (includesNoisyChanges) return { prefix, signal, spoolSpace, isWanted: isKeyWanted };
   return {
     prefix,
     signal,
-    spoolFolder,
+    spoolSpace,
     isWanted: (key) => {
       if (isKeyWanted?.(key) === false) return false;
       const parsedKey = parseObjectKey(key, prefixes);

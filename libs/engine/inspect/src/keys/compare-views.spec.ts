@@ -112,7 +112,12 @@ it('a comparison with a snapshot finds the same differences on either side, with
   const options = fc.record({
     keysAtOnce: fc.constantFrom(3, 100),
     bytesAtOnce: fc.constantFrom(0, 41),
-    spoolFolder: fc.constantFrom(undefined, tmpdir(), '/no/such/folder'),
+    spoolSpace: fc.constantFrom(
+      undefined,
+      { folder: tmpdir() },
+      { folder: '/no/such/folder' },
+      { folder: tmpdir(), reserve: () => undefined },
+    ),
   });
   const createView = fc.constantFrom(fakeSnapshotView, (values: Keys) => fakeView(values, true));
   await fc.assert(
@@ -131,6 +136,13 @@ it('a comparison reads only the differing values of a snapshot when memory is sh
     return snapshot.readValues(entries, take);
   };
   const live = fakeView({ a: 'same', b: 'new' }, true);
-  await compareFakeViews({ ...snapshot, readValues }, live, { bytesAtOnce: 4, spoolFolder: tmpdir() });
+  const reservedBytes: number[] = [];
+  const reserve = (bytes: number) => {
+    reservedBytes.push(bytes);
+    return () => void reservedBytes.push(-bytes);
+  };
+  const spoolSpace = { folder: tmpdir(), reserve };
+  await compareFakeViews({ ...snapshot, readValues }, live, { bytesAtOnce: 4, spoolSpace });
+  expect(reservedBytes).toEqual([11, -11]);
   expect(passes).toEqual([['b', 'c', 'd']]);
 });

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { type KeyEntry, type KeyRange, type KeyView, type ValueMatcher } from './key-view.ts';
 import { isSameRow } from './row-entry.ts';
-import { spoolValues, type ValueSource } from './spool-values.ts';
+import { type SpoolSpace, spoolValues, type ValueSource } from './spool-values.ts';
 
 export interface KeyWithValue {
   readonly entry: KeyEntry;
@@ -26,10 +26,10 @@ export interface CompareOptions {
   /** How many bytes of values may be in memory at a time. */
   readonly bytesAtOnce?: number;
   /**
-   * Holds the differing values of a snapshot if they exceed `bytesAtOnce`. Without this folder, or without space in it, the
+   * Holds the differing values of a snapshot if they exceed `bytesAtOnce`. Without enough space, the
    * snapshot's chunks are read again for each part.
    */
-  readonly spoolFolder?: string | undefined;
+  readonly spoolSpace?: SpoolSpace | undefined;
 }
 
 interface Pair {
@@ -142,7 +142,7 @@ async function* compareBatch(
   before: KeyView,
   after: KeyView,
   dropEqualPairs: PairFilter,
-  { signal, spoolFolder, bytesAtOnce = BYTES_AT_ONCE }: CompareOptions,
+  { signal, spoolSpace, bytesAtOnce = BYTES_AT_ONCE }: CompareOptions,
 ): AsyncGenerator<KeyDifference> {
   let parts = splitByValueBytes(pairs, bytesAtOnce);
   // If the values exceed the memory limit, first drop the equal pairs by comparing hashes. Most are equal.
@@ -155,9 +155,9 @@ async function* compareBatch(
       ['after', after],
     ] as const) {
       // Only a snapshot has a matcher, and its chunks are not in key order.
-      if (parts.length < 2 || spoolFolder === undefined || view.createValueMatcher === undefined) continue;
+      if (parts.length < 2 || spoolSpace === undefined || view.createValueMatcher === undefined) continue;
       const entries = parts.flat().flatMap((pair) => pair[side] ?? []);
-      const spool = await spoolValues(view, entries, spoolFolder, signal);
+      const spool = await spoolValues(view, entries, spoolSpace, signal);
       if (spool !== undefined) spools.push((sources[side] = spool));
     }
     for (const part of parts) {

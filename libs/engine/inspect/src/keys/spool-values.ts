@@ -5,6 +5,12 @@ import { type KeyEntry, type KeyView } from './key-view.ts';
 
 export type ValueSource = Pick<KeyView, 'readValues'>;
 
+export interface SpoolSpace {
+  readonly folder: string;
+  /** Reserves disk space, and returns a function that releases it, or undefined if there is not enough. Default: no limit. */
+  readonly reserve?: ((bytes: number) => (() => void) | undefined) | undefined;
+}
+
 /**
  * Copies the values of entries into a private temporary file, from which any of them can be read without opening a chunk again.
  * The caller must close the result.
@@ -14,12 +20,17 @@ export type ValueSource = Pick<KeyView, 'readValues'>;
 export async function spoolValues(
   source: ValueSource,
   entries: readonly KeyEntry[],
-  folder: string,
+  { folder, reserve = () => () => undefined }: SpoolSpace,
   signal: AbortSignal | undefined,
 ): Promise<(ValueSource & { close(): void }) | undefined> {
+  const releaseSpace = reserve(entries.reduce((sum, { valueSize }) => sum + valueSize, 0));
+  if (releaseSpace === undefined) return undefined;
   const offsets = new Map<KeyEntry, number>();
   let descriptor: number | undefined;
-  const close = (): void => (descriptor === undefined ? undefined : closeSync(descriptor));
+  const close = (): void => {
+    releaseSpace();
+    if (descriptor !== undefined) closeSync(descriptor);
+  };
   let size = 0;
   let spoolError: unknown;
   try {

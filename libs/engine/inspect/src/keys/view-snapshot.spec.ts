@@ -23,6 +23,7 @@ import {
   type TestStore,
   type Write,
 } from '@etcd-kloset/snapshot-io/testing';
+import { batchEntriesByChunk } from './batch-entries-by-chunk.ts';
 import { type KeyEntry, type KeyRange, type KeyView, decodeLatin1 } from './key-view.ts';
 import { isSameRow } from './row-entry.ts';
 import { viewFile } from './view-file.ts';
@@ -246,6 +247,45 @@ describe('a view of a snapshot', () => {
     expect((await all(await largeView(ids[0]!, {}, storage))).map(keyFor)).toEqual(keys);
     expect(storage.counts.get).toBeGreaterThan(2);
   });
+});
+
+describe('the batches of a snapshot', () => {
+  it.each([1, 12, 1000])(
+    'have each selected key once, and read each chunk once, with a limit of %d keys',
+    async (maxKeys) => {
+      // Each chunk has keys from all over the key range.
+      const spreadWrites = Array.from({ length: 40 }, (_, i) => ({
+        main: i + 2,
+        key: `/spread/${i % 10}/${i}`,
+        value: Buffer.alloc(700_000, i),
+      }));
+      const file = scratch.writeNamedFile(`spread-${maxKeys}.db`, buildEtcdFile(spreadWrites));
+      const { store } = test.cluster;
+      const { id } = await importFile({
+        store,
+        ring: test.ring,
+        cluster: 'spread',
+        file,
+        skipHashCheck: true,
+      });
+      const storage = withRequestCounts(test.storage);
+      const snapshot = await openSnapshot({ ...store, storage }, test.ring, id, 'spread');
+      const looked = await viewSnapshot(snapshot);
+      const isWanted = (key: string): boolean => !key.startsWith('/spread/3/');
+      const requestsBefore = storage.counts.get;
+      const batches = await Array.fromAsync(batchEntriesByChunk(looked, { isWanted }, maxKeys));
+      for (const batch of batches) await looked.readValues(batch, () => undefined);
+      expect(batches.flat().map(keyFor).sort()).toEqual(
+        spreadWrites
+          .map(({ key }) => key)
+          .filter(isWanted)
+          .sort(),
+      );
+      expect([snapshot.snapshotMap.rowChunks.length, storage.counts.get - requestsBefore]).toEqual([4, 4]);
+      // A chunk has twelve of these rows.
+      expect(Math.max(...batches.map(({ length }) => length))).toBeLessThanOrEqual(Math.max(maxKeys, 12));
+    },
+  );
 });
 
 describe('the value matcher of a snapshot', () => {

@@ -107,7 +107,7 @@ export const limitsSchema = z
     }),
     downloadSpoolBytes: byteSizeSchema('1MiB', '1TiB').prefault('1GiB').meta({
       description:
-        'The disk space that the API may use to buffer downloads of slow clients while other downloads wait.',
+        'The disk space that the API may use to buffer downloads of slow clients while other downloads wait, and the values of large diffs.',
     }),
     cacheFolder: filePathSchema().optional().meta({
       description: 'A local cache for the encrypted records and tables of remote stores. Default: no cache.',
