@@ -127,13 +127,13 @@ async function measureFeatures({ hourStarts: [firstRevision] }: Recording): Prom
   ]);
 }
 
-function build(script: string): void {
-  if (spawnSync(process.execPath, [script], { stdio: 'inherit' }).status !== 0)
+function build(script: string, ...targets: string[]): void {
+  if (spawnSync(process.execPath, [script, ...targets], { stdio: 'inherit' }).status !== 0)
     throw new Error(`${script} failed`);
 }
 
 async function startApiOnRecordedStore() {
-  build('tools/build-services.ts');
+  build('tools/build-services.ts', 'api');
   const configuration = {
     url: inFolder('recorded'),
     writerKeyFile: inFolder('writer'),

@@ -11,28 +11,28 @@ const POLYNOMIAL = 0x82f63b78;
 /**
  * Computes the CRC of A‖B from the CRC of A, the CRC of B and the length of B in bytes: crc(A)·x^(8·|B|) ⊕
  * crc(B) in GF(2)[x] modulo the polynomial.
- * Multiplying by a power of x is linear, so one lookup table of 4 × 256 entries handles each byte of |B|.
- * Tables are built on first use. Few are needed, because row lengths repeat.
+ * Multiplying by a power of x is linear, so one lookup table of 4 × 256 entries handles each hexadecimal digit of |B|.
+ * Tables for whole bytes would save lookups, but would not fit into the processor's cache.
  */
 export function combineCrc32c(crcA: number, crcB: number, lengthB: number): number {
   // Use a signed integer, because signed integers stay in registers and unsigned ones above 2^31 do not.
   let crc = crcA | 0;
   let remainingLength = lengthB;
   for (let digitPosition = 0; remainingLength > 0; digitPosition++) {
-    const lengthByte = remainingLength & 0xff;
-    if (lengthByte !== 0) crc = applyShiftTable(getShiftTable(digitPosition, lengthByte), crc);
-    remainingLength = remainingLength < 2 ** 31 ? remainingLength >> 8 : Math.floor(remainingLength / 256);
+    const digit = remainingLength & 0xf;
+    if (digit !== 0) crc = applyShiftTable(getShiftTable(digitPosition, digit), crc);
+    remainingLength = remainingLength < 2 ** 31 ? remainingLength >> 4 : Math.floor(remainingLength / 16);
   }
   return (crc ^ crcB) >>> 0;
 }
 
-/** The cache of lookup tables, by byte position and byte value. A length has at most seven bytes. */
-const tables = new Array<Int32Array | undefined>(7 * 256).fill(undefined);
+/** The lookup tables that have been used, by a digit's position and value. A length has at most 14 digits. */
+const tables = new Array<Int32Array | undefined>(14 * 16).fill(undefined);
 
-/** The table that multiplies by x^(8 · digit · 256^place). */
+/** The table that multiplies by x^(8 · digit · 16^place). */
 function getShiftTable(place: number, digit: number): Int32Array {
-  return (tables[place * 256 + digit] ??= buildMultiplicationTable(
-    computePowerOfX(8n * BigInt(digit) * 256n ** BigInt(place)),
+  return (tables[place * 16 + digit] ??= buildMultiplicationTable(
+    computePowerOfX(8n * BigInt(digit) * 16n ** BigInt(place)),
   ));
 }
 

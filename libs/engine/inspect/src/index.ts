@@ -9,7 +9,6 @@ export {
   type ReadValue,
 } from './keys/changes.ts';
 export { buildApplyCommands } from './keys/apply-commands.ts';
-export { type CompareOptions } from './keys/compare-views.ts';
 export { createValueDecryptor } from './keys/encryption-configs.ts';
 export { type ExportedFile, exportObjects, type ExportResult } from './keys/export-objects.ts';
 export { ChangeLogVersions } from './keys/change-log-versions.ts';

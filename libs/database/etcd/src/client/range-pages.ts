@@ -44,9 +44,11 @@ export async function* readRangeInPages<Page extends FoundKeys | KeyPage>(
   };
   for (let request = requestPage({ key, rangeEnd, shortPages: 0 }); ;) {
     const page = await request.pagePromise;
-    if (!page.more && request.reachesEnd) return yield page;
-    request = requestPage(page.more ? continueAfterFullPage(page) : continueAfterShortPage(request.guess));
+    const isLastPage = !page.more && request.reachesEnd;
+    if (!isLastPage)
+      request = requestPage(page.more ? continueAfterFullPage(page) : continueAfterShortPage(request.guess));
     yield page;
+    if (isLastPage) return;
   }
 }
 

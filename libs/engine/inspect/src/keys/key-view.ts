@@ -43,7 +43,10 @@ export interface ValueMatcher {
   matches(entry: KeyEntry, value: Uint8Array): boolean;
 }
 
-/** Receives one requested value. `at` is the index of its entry in the request. */
+/**
+ * Receives one requested value. `at` is the index of its entry in the request. A live cluster frees the value when the
+ * callback has finished, so the callback must copy a value that it keeps.
+ */
 export type ValueCallback = (at: number, value: Uint8Array) => void | Promise<void>;
 
 /** Read access to the keys of a snapshot, a live cluster or a database file at one revision. */

@@ -7,6 +7,7 @@ import {
   createTableLoader,
   decodeRowsPayload,
   ignoreObjectError,
+  releaseBuffer,
   ROW_HASH_BYTES,
   type RowChunk,
   type RowColumns,
@@ -69,6 +70,7 @@ export class RowHashMatcher implements ValueMatcher {
     await forEachConcurrently(chunksWithoutHashes, { atOnce: CHUNKS_AT_ONCE }, ({ digest, objectSize }) =>
       readChunkSections(this.#cluster, digest, objectSize, signal).then(({ index, values }) => {
         this.#keepHashes(digest, computeRowColumns(decodeRowsPayload(index, values), this.#hashers[0]));
+        releaseBuffer(values);
       }),
     );
   }

@@ -8,6 +8,7 @@ import {
   type StoredKey,
 } from '@etcd-kloset/etcd';
 import { forEachConcurrently, unlessAborted } from '@etcd-kloset/timing';
+import { releaseBuffer } from '@etcd-kloset/kloset';
 import { KNOWN_PREFIXES, SnapshotOperationError, inferApiServerPrefix } from '@etcd-kloset/snapshot-io';
 import {
   toKeyBounds,
@@ -102,11 +103,11 @@ class LiveView implements ClusterView {
   async *entries(range: KeyRange = {}): AsyncGenerator<readonly KeyEntry[]> {
     const listingIdentity: Listing = { revision: this.revision };
     let positionInListing = 0;
-    const { from, to } = toKeyBounds(range);
+    const { from = '', to } = toKeyBounds(range);
     const pages = readRangeInPages(
       {
-        key: from ? Buffer.from(from, 'latin1') : undefined,
-        rangeEnd: to ? Buffer.from(to, 'latin1') : undefined,
+        key: from === '' ? undefined : Buffer.from(from, 'latin1'),
+        rangeEnd: to === undefined ? undefined : Buffer.from(to, 'latin1'),
       },
       (part) =>
         unlessAborted(
@@ -115,7 +116,8 @@ class LiveView implements ClusterView {
         ),
     );
     for await (const { keys } of pages)
-      if (keys.length > 0) yield keys.map((each) => new LiveEntry(each, listingIdentity, positionInListing++));
+      if (keys.length > 0)
+        yield keys.map((each) => new LiveEntry(each, listingIdentity, positionInListing++));
   }
 
   /** Reads adjacent keys with range requests of about `ANSWER_BYTES` each. */
@@ -135,6 +137,8 @@ class LiveView implements ClusterView {
         }
         doneCount += keyValues.length;
         const batchValueBytes = keyValues.reduce((sum, { value }) => sum + value.length, 0);
+        // Left to the garbage collector, the responses would trigger a full collection after every 64 MB.
+        for (const { key } of keyValues) releaseBuffer(key);
         keysPerRequest = Math.ceil(
           Math.min(MOST_VALUES, ANSWER_BYTES / (batchValueBytes / keyValues.length + 1)),
         );

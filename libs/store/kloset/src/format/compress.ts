@@ -4,8 +4,8 @@ import { constants, zstdCompressSync, zstdDecompress, zstdDecompressSync } from 
 /** The smallest output buffer for zlib. A buffer that holds the whole output avoids a concatenation. */
 const MIN_BUFFER = 16 * 1024;
 
-/** The most memory to allocate up front, because the declared size may be false. */
-const MAX_BUFFER = 8 * 1024 * 1024;
+/** The most memory to allocate up front, because the declared size may be false. It holds a chunk that ends with a large value. */
+const MAX_BUFFER = 10 * 1024 * 1024;
 
 /** The default window size of the low compression levels. */
 const SMALL_WINDOW = 2 * 1024 * 1024;

@@ -8,6 +8,7 @@ import {
 import { loadHttp2 } from '../lazy-http-modules.ts';
 import { truncate } from '../truncate-server-text.ts';
 import { EtcdError } from '../etcd-error.ts';
+import { discardReceivedBytes } from './collect-garbage.ts';
 
 /** The gRPC status codes that etcd and proxies in front of it use. */
 export const GRPC = {
@@ -175,12 +176,17 @@ export class BoundedResponse {
       }
       // Copy the parts, because keeping many tiny buffers would cost about a hundred bytes each.
       if (totalReceivedBytes > this.#buffer.length) {
-        const largerBuffer = Buffer.allocUnsafe(Math.min(maxBytes, 2 * totalReceivedBytes));
+        const prefix = Buffer.concat([this.bytes, part], PREFIX_BYTES);
+        const declaredBytes = PREFIX_BYTES + prefix.readUInt32BE(1);
+        // Only a malformed response is longer than its prefix declares.
+        const capacity = declaredBytes >= totalReceivedBytes ? declaredBytes : 2 * totalReceivedBytes;
+        const largerBuffer = Buffer.allocUnsafe(Math.min(maxBytes, capacity));
         this.#buffer.copy(largerBuffer, 0, 0, this.#length);
         this.#buffer = largerBuffer;
       }
       part.copy(this.#buffer, this.#length);
       this.#length = totalReceivedBytes;
+      discardReceivedBytes(part.length);
     });
   }
 

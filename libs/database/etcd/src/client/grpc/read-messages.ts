@@ -1,7 +1,6 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { EtcdError } from '../etcd-error.ts';
 import { PREFIX_BYTES } from './call.ts';
+import { collectAllGarbage } from './collect-garbage.ts';
 
 /** A message of this size spans several chunks of the stream, so it has a buffer of its own. */
 const LARGE_MESSAGE_BYTES = 1024 * 1024;
@@ -37,7 +36,7 @@ export async function* readMessages(
       } else {
         const messageLength = parseLengthPrefix(lengthPrefix, maxBytes);
         if (offset + messageLength > receivedBuffer.length) {
-          if (messageLength >= HUGE_MESSAGE_BYTES) collectGarbage();
+          if (messageLength >= HUGE_MESSAGE_BYTES) collectAllGarbage();
           bufferBeingFilled = Buffer.allocUnsafeSlow(messageLength);
         } else {
           yield receivedBuffer.subarray(offset, offset + messageLength);
@@ -53,13 +52,6 @@ export async function* readMessages(
 export function releaseMessage({ buffer, length }: Buffer): void {
   if (length >= LARGE_MESSAGE_BYTES && buffer instanceof ArrayBuffer && buffer.byteLength === length)
     buffer.transfer(0);
-}
-
-function collectGarbage(): void {
-  // V8 offers the function only to contexts that are created after the flag is set.
-  setFlagsFromString('--expose-gc');
-  // This flavor also returns the freed pages to the operating system.
-  (runInNewContext('gc') as NodeJS.GCFunction)({ type: 'major', execution: 'sync', flavor: 'last-resort' });
 }
 
 function parseLengthPrefix(lengthPrefix: Buffer, maxBytes: number): number {
