@@ -217,7 +217,8 @@ async function measureEtcdRequests(endpoints: readonly string[]): Promise<EtcdRe
   const begun = performance.now();
   await client.hashKV(member!, 0n);
   const hashed = performance.now();
-  await Array.fromAsync(readRangeInPages({}, (part) => client.readKeysOnlyPage({ ...part, limit: 10_000 })));
+  const pages = readRangeInPages({}, (part) => client.readKeysOnlyPage({ ...part, limit: 10_000 }));
+  while ((await pages.next()).done !== true);
   client.close();
   return { hash: hashed - begun, list: performance.now() - hashed };
 }

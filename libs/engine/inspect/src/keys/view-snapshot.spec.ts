@@ -273,7 +273,8 @@ describe('the batches of a snapshot', () => {
       const looked = await viewSnapshot(snapshot);
       const isWanted = (key: string): boolean => !key.startsWith('/spread/3/');
       const requestsBefore = storage.counts.get;
-      const batches = await Array.fromAsync(batchEntriesByChunk(looked, { isWanted }, maxKeys));
+      const batches: (readonly KeyEntry[])[] = [];
+      for await (const batch of batchEntriesByChunk(looked, { isWanted }, maxKeys)) batches.push(batch);
       for (const batch of batches) await looked.readValues(batch, () => undefined);
       expect(batches.flat().map(keyFor).sort()).toEqual(
         spreadWrites
