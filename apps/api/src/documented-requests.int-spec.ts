@@ -22,7 +22,6 @@ const JOIN_KEY = {
   name: 'fleet',
   hash: joinKey.hash,
   store: 'main',
-  allowedEndpoints: ['127.0.0.1:1'],
   image: 'etcd-kloset',
 };
 /** The codes that a request must never get if it conforms to the document. */

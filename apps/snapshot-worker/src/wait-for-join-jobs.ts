@@ -15,8 +15,8 @@ const WAIT_MS = 3 * MINUTE_MS;
 const BACK_OFF: BackOff = { firstMs: 5000, mostMs: 30_000 };
 
 function mayWait({ job }: BackupRun): boolean {
-  const { outageSince } = job.data;
-  return outageSince === undefined || Date.now() < Date.parse(outageSince) + WAIT_MS;
+  const { joinWaitSince } = job.data;
+  return joinWaitSince === undefined || Date.now() < Date.parse(joinWaitSince) + WAIT_MS;
 }
 
 /**
@@ -46,8 +46,8 @@ export async function delayForJoinJobs(
   const { job, log, redis, token } = run;
   const lacksJobs = ['join.waiting', 'etcd.job-disconnected'].includes(error.code);
   if (!(lacksJobs || findTunnelFailure(error) !== undefined) || !mayWait(run)) return undefined;
-  if (job.data.outageSince === undefined)
-    await job.updateData({ ...job.data, outageSince: new Date().toISOString() });
+  if (job.data.joinWaitSince === undefined)
+    await job.updateData({ ...job.data, joinWaitSince: new Date().toISOString() });
   const pauseMs = backOffMs(BACK_OFF, job.attemptsStarted);
   log.info('The backup waits for the join jobs.', { pause_ms: pauseMs, error });
   await setFailedReason(redis, job, error);

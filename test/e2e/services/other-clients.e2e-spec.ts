@@ -147,6 +147,7 @@ await describeWith(tools, 'clients that use no etcd-kloset package', ([{ program
       letter: 'none',
       webhook: 'inside',
       job,
+      ticket: job,
       snapshot,
     };
     const script = inRepository('test/e2e/support/fuzz/call-every-route.py');

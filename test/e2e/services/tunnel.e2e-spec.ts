@@ -166,6 +166,18 @@ await describeWith(requireRedis(), 'a joined cluster behind a gateway', (redisSe
     expect(await countAnsweringMembers()).toBe(3);
   });
 
+  it('keeps the members if one of its hosts starts a cluster of its own', async () => {
+    const before = await readCluster();
+    await jobs[0]!.stop();
+    const host = createHost(etcd.members[0]!.name, otherEtcd);
+    const job = new JoinJob(host, variables);
+    await job.waitForLog('still answers');
+    await job.stop();
+    expect(await readCluster()).toMatchObject({ version: before.version });
+    jobs[0] = new JoinJob(createHost(etcd.members[0]!.name, etcd), variables);
+    await jobs[0].completeRound();
+  });
+
   it('refuses a restored copy while the original answers, or is only briefly silent', async () => {
     const before = await readCluster();
     const copy = new JoinJob(createHost('copy', otherEtcd), variables);

@@ -29,7 +29,12 @@ describe('the OpenAPI document', () => {
       }
     }
     // A label's value must not have an unpaired surrogate. JSON Schema's strings never have one.
-    expect([...undescribed]).toEqual(['properties.labels.additionalProperties']);
+    // The other two compare the items of a join job's request with each other, which JSON Schema cannot do.
+    expect([...undescribed].sort()).toEqual([
+      'properties.etcd',
+      'properties.hostFiles.properties.files',
+      'properties.labels.additionalProperties',
+    ]);
   });
 
   it('accepts the same cluster names as the API', () => {

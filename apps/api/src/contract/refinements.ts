@@ -21,7 +21,6 @@ export const FORMATS = {
   cron: 'a cron expression of five fields that fires at least once',
   'time-zone': 'the name of an IANA time zone',
   'etcd-endpoint': '`host:port`, `http://host:port` or `https://host:port`',
-  'https-origin': '`https://host` or `https://host:port`',
   'endpoint-pattern': 'a host name with `*`, an IP address or a CIDR range, with an optional `:PORT`',
 } as const;
 export type Format = keyof typeof FORMATS;

@@ -24,7 +24,7 @@ import { type JoinCheck, type JoinUpdate } from '../contract/routes/join.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { findNewestClusterSnapshots } from '../store-index/store-state.ts';
-import { findOwnEndpoint, isJoinedHost } from './joined-definition.ts';
+import { findOwnEndpoint, hasReportedMembers, isJoinedHost } from './joined-definition.ts';
 
 type Hosts = NonNullable<NonNullable<RegisteredCluster['join']>['hosts']>;
 
@@ -67,15 +67,18 @@ export class JoinOwnershipService {
   }
 
   /**
-   * A clone and a restored copy know the cluster's secret too, so a further host must belong to the same running etcd.
+   * A clone and a restored copy know the cluster's secret too, so a further host must belong to the same running etcd. So
+   * must a joined host that reports other members, because it may have lost its data and started a cluster of its own.
    *
    * @returns the hosts that keep their place. There are none if the reporting host takes the name over
    * @throws ApiError `join.other-etcd`; PlatformError `cluster.conflict`
    */
   async admitHost(cluster: RegisteredCluster, update: JoinUpdate, tunnelKey: string): Promise<Hosts> {
-    if (!hasTunnel(cluster)) return [];
-    const { id, hosts = [] } = cluster.join!;
-    if (isJoinedHost(cluster, update)) return hosts;
+    const { id, etcdClusterId = update.etcd.etcdClusterId, hosts: allHosts = [] } = cluster.join!;
+    if (!hasTunnel(cluster) && etcdClusterId === update.etcd.etcdClusterId) return [];
+    const isJoined = isJoinedHost(cluster, update);
+    if (isJoined && hasReportedMembers(cluster, update.etcd)) return allHosts;
+    const hosts = allHosts.filter(({ key }) => key !== update.hostKey);
     const newHost = { endpoint: findOwnEndpoint(update.etcd), key: update.hostKey };
     const tunnels = await Promise.all(hosts.map(({ key }) => this.#findTunnel(id, key)));
     const connectedHosts = hosts.filter((_, index) => tunnels[index] !== undefined);
@@ -99,6 +102,7 @@ export class JoinOwnershipService {
       if (!isOneHistory(states)) throw otherEtcdError(cluster.name, 'still answers');
       return hosts;
     }
+    if (isJoined) return allHosts;
     if (await this.#wasRecoveryRecorded(cluster, update.etcd.etcdClusterId)) return [];
     if (connectedHosts.length > 0) {
       await this.#endTakeoverWait(cluster.name);
@@ -112,11 +116,15 @@ export class JoinOwnershipService {
     return this.redisMonitor.runIfAvailable(() => findTunnel(this.redis, deriveTunnelId(joinId, hostKey)));
   }
 
-  /** A recovery counts only until the old etcd has been backed up for another hour, because it was then only a test. */
+  /**
+   * A recovery counts until its etcd has the name. It also stops counting once the old etcd has been backed up for another
+   * hour, because it was then only a test.
+   */
   async #wasRecoveryRecorded(
     { name, store, join }: RegisteredCluster,
     etcdClusterId: string,
   ): Promise<boolean> {
+    if (etcdClusterId === join?.etcdClusterId) return false;
     const { newest } = findNewestClusterSnapshots(this.storeIndex.get(store), name);
     const since = new Date((newest === undefined ? Date.now() : +new Date(newest.time)) - HOUR_MS);
     const opened = await this.boot.stores.open(store, 'backup');

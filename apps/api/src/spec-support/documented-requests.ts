@@ -16,6 +16,7 @@ export interface BodySchema extends ParameterSchema {
 export interface Operation {
   readonly operationId: OperationId;
   readonly description?: string;
+  readonly responses: object;
   readonly parameters?: readonly Parameter[];
   readonly requestBody?: {
     readonly required?: boolean;
@@ -27,7 +28,10 @@ const document = JSON.parse(JSON.stringify(openApiDocument('0'))) as {
   readonly paths: Record<string, Record<string, Operation>>;
   readonly components: { readonly schemas: Record<string, BodySchema> };
 };
-export const operations = Object.values(document.paths).flatMap((each) => Object.values(each));
+/** `fetch` cannot open a WebSocket, so the routes of the tunnel are left to its own tests. */
+export const operations = Object.values(document.paths)
+  .flatMap((each) => Object.values(each))
+  .filter(({ responses }) => !('101' in responses));
 
 /** Parameter values by location and name. A list parameter has several. */
 export type Given = Readonly<Record<string, readonly string[]>>;

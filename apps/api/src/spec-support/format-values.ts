@@ -46,10 +46,6 @@ export const FORMAT_VALUES: Readonly<
     valid: join('', fc.constantFrom('', 'http://', 'https://'), join(':', host, port)),
     invalid: ['', 'ftp://localhost:2379', 'localhost:65536'],
   },
-  'https-origin': {
-    valid: join('', fc.constant('https://'), fc.oneof(host, join(':', host, port))),
-    invalid: ['', 'localhost:6443', 'http://localhost:6443', 'https://localhost:6443/api'],
-  },
   'endpoint-pattern': {
     valid: fc.oneof(
       fc.constantFrom('*', '*.shop.svc', 'etcd-*.example.net'),

@@ -26,7 +26,7 @@ export { type EtcdTool, findTools, readInstalledVersion } from './etcd-tools.ts'
 export { findApiServer, detectEtcdMember, listOtherEtcdMembers } from './detect-etcd-member.ts';
 export { type HostFiles, resolveHostPath, existsOnHost, listHostFolder, readHostText } from './host-files.ts';
 export { type HostMember, type HostTls } from './host-member.ts';
-export { type KubeCredentials, readKubeconfig } from './kubeconfig.ts';
+export { readKubeconfig } from './kubeconfig.ts';
 export {
   findProcessesStartedFrom,
   describeProcessesStartedFrom,

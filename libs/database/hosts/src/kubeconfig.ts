@@ -3,7 +3,7 @@ import { type HostFiles, readHostText } from './host-files.ts';
 import { getField, asList, parseYaml, asString } from './yaml.ts';
 
 /** A server and the client certificate for it, in PEM. */
-export interface KubeCredentials {
+interface KubeCredentials {
   readonly clusterName: string;
   readonly server: string;
   readonly ca: string;

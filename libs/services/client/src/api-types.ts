@@ -6414,10 +6414,7 @@ export interface components {
       hostFilesKey: string;
       /** @description The public key of the job's host. */
       hostKey: string;
-      /**
-       * Format: uuid
-       * @description Chosen by the job at its start.
-       */
+      /** @description Chosen by the job at its start. */
       process: string;
       /** @description Proves which cluster sends the request. Its digest is `join.id` of the definition. */
       secret: string;
@@ -6478,10 +6475,7 @@ export interface components {
       hostFilesKey: string;
       /** @description The public key of the job's host. */
       hostKey: string;
-      /**
-       * Format: uuid
-       * @description Chosen by the job at its start.
-       */
+      /** @description Chosen by the job at its start. */
       process: string;
       /** @description Proves which cluster sends the request. Its digest is `join.id` of the definition. */
       secret: string;

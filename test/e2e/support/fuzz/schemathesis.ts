@@ -121,6 +121,8 @@ const REFUSALS: Readonly<Record<string, readonly number[]>> = {
   // These take a join key, and refuse the fuzzer's API key.
   joinCluster: [401],
   checkJoin: [401],
+  openJoinTunnel: [401],
+  openJoinConnection: [401],
   readJoinManifest: [401],
 };
 

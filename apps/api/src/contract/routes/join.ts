@@ -16,7 +16,10 @@ const secret = z
     writeOnly: true,
   });
 const hostKey = tunnelKeySchema.meta({ description: "The public key of the job's host." });
-const jobProcess = z.uuid().meta({ description: 'Chosen by the job at its start.' });
+const jobProcess = z
+  .string()
+  .regex(/^[\w-]{1,64}$/)
+  .meta({ description: 'Chosen by the job at its start.' });
 
 const membershipSchema = z
   .strictObject({

@@ -36,6 +36,6 @@ export function buildHostFilesFinding(isInstalledBySetup: boolean): Finding {
       'Take a backup on a control-plane host with `--attach-preset kubeadm` (or `k3s`, `rke2`, `openshift`). ' +
       (isInstalledBySetup
         ? 'If etcd has hosts of its own, also name the hosts of the API servers in `setup --ssh`.'
-        : 'If this cluster runs the join job or the Helm chart, the log of the container join or host-files names the cause.'),
+        : 'If this cluster has joined, the log of its join job names the cause.'),
   };
 }

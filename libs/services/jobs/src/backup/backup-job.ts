@@ -114,6 +114,8 @@ export const backupJobSchema = z.strictObject({
   /** Set if the job fails because its snapshot is stored, but doubtful. */
   doubtfulResult: backupResultSchema.optional(),
   outageSince,
+  /** When the backup began to wait for the cluster's join jobs. */
+  joinWaitSince: outageSince,
 });
 export type BackupJob = z.infer<typeof backupJobSchema>;
 
