@@ -1,5 +1,7 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { serveMember } from '@etcd-kloset/etcd';
 import { toByteStream, type WebSocket } from '@etcd-kloset/http/web-socket';
+import { exponentialDelayMs } from '@etcd-kloset/timing';
 import { type JoinApi } from './join-api.ts';
 
 interface TunnelOptions {
@@ -7,10 +9,17 @@ interface TunnelOptions {
   /** Is called for each connection, so that a renewed certificate is used. */
   readonly getMember: () => Parameters<typeof serveMember>[1];
   readonly onOpen: () => void;
+  readonly onClose: () => void;
+  /** Is called if the tunnel cannot be opened. @returns how long the API has asked to wait */
+  readonly onFailure: (error: unknown) => number;
   readonly onConnectionError: (error: unknown) => void;
   readonly signal: AbortSignal;
 }
 
+/** A whole fleet connects again within this time after an outage of the API. */
+const LONGEST_TUNNEL_RETRY_MS = 30_000;
+/** A tunnel that has lasted this long has worked, even if a gateway has then cut it. */
+const STABLE_TUNNEL_MS = 3000;
 /** The API sends a ping every 20 seconds. */
 const SILENCE_MS = 50_000;
 const GOODBYE_MS = 1000;
@@ -18,8 +27,26 @@ const MAX_CONNECTIONS = 100;
 /** This close code tells the API that another process may take the host's place at once (RFC 6455, 7.4.1). */
 const GOING_AWAY = 1001;
 
-/** Keeps one tunnel open, and opens a connection for each ticket that arrives. It resolves when the tunnel has ended. */
-export async function holdTunnel(options: TunnelOptions): Promise<void> {
+/** Opens the tunnel again whenever it has ended, until the signal is aborted. Random pauses spread the attempts of a fleet. */
+export async function keepTunnelOpen(options: TunnelOptions): Promise<never> {
+  for (let failures = 0; ;) {
+    let openedAt = Infinity;
+    const onOpen = (): void => {
+      openedAt = performance.now();
+      options.onOpen();
+    };
+    const retryAfterMs = await holdTunnel({ ...options, onOpen }).then(() => {
+      options.onClose();
+      return 0;
+    }, options.onFailure);
+    failures = performance.now() - openedAt > STABLE_TUNNEL_MS ? 1 : failures + 1;
+    const pauseMs = Math.random() * exponentialDelayMs(1000, LONGEST_TUNNEL_RETRY_MS, failures);
+    await sleep(retryAfterMs + pauseMs, undefined, { signal: options.signal });
+  }
+}
+
+/** Holds one tunnel, and opens a connection for each ticket that arrives. It resolves when the tunnel has ended. */
+async function holdTunnel(options: TunnelOptions): Promise<void> {
   const { api, getMember, onOpen, onConnectionError, signal } = options;
   let connectionCount = 0;
   const serveTicket = async (ticket: string): Promise<void> => {

@@ -25,7 +25,7 @@ const ADVICE = {
 export function connectJoinApi(
   url: string,
   readKey: () => Promise<string>,
-  { cluster, secret, hostKey: { publicKey: hostKey } }: KubeadmHost,
+  { cluster, secret, hostKey: { publicKey: hostKey } }: Pick<KubeadmHost, 'cluster' | 'secret' | 'hostKey'>,
   signal: AbortSignal,
 ): JoinApi {
   const clusterPath = `/v1/join/clusters/${encodeURIComponent(cluster)}`;

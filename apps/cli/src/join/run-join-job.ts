@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { describeError, isKlosetError } from '@etcd-kloset/errors';
 import { exponentialDelayMs, MINUTE_MS, pollUntil } from '@etcd-kloset/timing';
 import { type Report } from '../output/report.ts';
-import { holdTunnel } from './hold-tunnel.ts';
+import { keepTunnelOpen } from './hold-tunnel.ts';
 import { type KubeadmHost } from './inspect-kubeadm-host.ts';
 import { type JoinApi } from './join-api.ts';
 import { type RoundContext, runJoinRound } from './join-round.ts';
@@ -22,10 +22,6 @@ interface JobOptions {
 
 const ROUND_MS = 5 * MINUTE_MS;
 const LONGEST_ROUND_RETRY_MS = MINUTE_MS;
-/** A whole fleet connects again within this time after an outage of the API. */
-const LONGEST_TUNNEL_RETRY_MS = 30_000;
-/** A tunnel that has lasted this long has worked, even if a gateway has then cut it. */
-const STABLE_TUNNEL_MS = 3000;
 /** A change of the files starts the next round after at most this time. */
 const WAKE_MS = 1000;
 
@@ -45,28 +41,20 @@ export async function runJoinJob(firstHost: KubeadmHost, options: JobOptions): P
     return publicKey === trust.servicesKey;
   };
 
-  const keepConnected = async (): Promise<never> => {
+  const keepConnected = (): Promise<never> => {
     const log = createStateLog(report);
-    for (let failures = 0; ;) {
-      let openedAt = Infinity;
-      const retryAfterMs = await holdTunnel({
-        api,
-        getMember: () => ({ ...state.host.member, hostKey: firstHost.hostKey, isTrusted }),
-        onOpen: () => {
-          [openedAt, state.isConnected] = [performance.now(), true];
-          log.succeed('Connected to the API.');
-        },
-        onConnectionError: (error) => report.warn(describeError(error)),
-        signal,
-      }).then(
-        () => 0,
-        (error: unknown) => log.fail(error, signal),
-      );
-      state.isConnected = false;
-      failures = performance.now() - openedAt > STABLE_TUNNEL_MS ? 1 : failures + 1;
-      const pauseMs = Math.random() * exponentialDelayMs(1000, LONGEST_TUNNEL_RETRY_MS, failures);
-      await sleep(retryAfterMs + pauseMs, undefined, { signal });
-    }
+    return keepTunnelOpen({
+      api,
+      getMember: () => ({ ...state.host.member, hostKey: firstHost.hostKey, isTrusted }),
+      onOpen: () => {
+        state.isConnected = true;
+        log.succeed('Connected to the API.');
+      },
+      onClose: () => (state.isConnected = false),
+      onFailure: (error) => log.fail(error, signal),
+      onConnectionError: (error) => report.warn(describeError(error)),
+      signal,
+    });
   };
 
   const repeatRounds = async (): Promise<void> => {
