@@ -1,7 +1,7 @@
 /**
  * Measures speed and size, and compares them with other tools in the same run:
  *
- *   npm run bench [-- engine|services|incremental|backlog|follow|load|point-in-time|storage|disk|life|look|features|api-restore|ageing|maintenance|recovery|console|fleet|controller|memory|revert|revert-list|requests] [options]
+ *   npm run bench [-- engine|services|incremental|backlog|follow|load|point-in-time|storage|disk|life|look|features|api-restore|tunnel|ageing|maintenance|recovery|console|fleet|controller|memory|revert|revert-list|requests] [options]
  *
  * Absolute timings vary between runs, so rely on the ratios.
  */
@@ -24,6 +24,7 @@ const DEFAULT_BENCHES = [
   'look',
   'features',
   'api-restore',
+  'tunnel',
   'ageing',
   'maintenance',
 ];

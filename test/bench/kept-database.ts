@@ -3,6 +3,7 @@ import {
   buildIntoCacheIfMissing,
   simulateHourOfKubeActivity,
   EtcdCluster,
+  type EtcdClusterOptions,
   fillEtcdWithKubeObjects,
   run,
 } from '@etcd-kloset/testing';
@@ -10,15 +11,23 @@ import {
 const FLAGS = ['--quota-backend-bytes=8000000000', '--election-timeout=1000'];
 
 /** Starts a cluster on a Kubernetes-like database, which is generated once and then kept in the cache folder. */
-export async function startClusterOnKeptDatabase(megabytes: number, members: number): Promise<EtcdCluster> {
+export async function startClusterOnKeptDatabase(
+  megabytes: number,
+  members: number,
+  tls?: EtcdClusterOptions['tls'],
+): Promise<EtcdCluster> {
   const folder = await buildIntoCacheIfMissing(`kube-${megabytes}mb`, (into) =>
     generateSnapshot(megabytes, path.join(into, 'snapshot.db')),
   );
-  return startClusterOnFile(path.join(folder, 'snapshot.db'), members);
+  return startClusterOnFile(path.join(folder, 'snapshot.db'), members, tls);
 }
 
-export async function startClusterOnFile(file: string, members: number): Promise<EtcdCluster> {
-  const cluster = await EtcdCluster.start({ members, flags: FLAGS });
+export async function startClusterOnFile(
+  file: string,
+  members: number,
+  tls?: EtcdClusterOptions['tls'],
+): Promise<EtcdCluster> {
+  const cluster = await EtcdCluster.start({ members, tls, flags: FLAGS });
   const peers = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
   for (const member of cluster.members) {
     await member.kill();

@@ -1,3 +1,5 @@
+import { loadavg } from 'node:os';
+
 /**
  * Prints a measurement and whether it meets its target, if it has one. A missed target does not fail the
  * benchmark, because the machine may be slow.
@@ -13,6 +15,10 @@ export function formatMegabytes(bytes: number): string {
 
 export function formatSeconds(ms: number): string {
   return `${(ms / 1000).toFixed(2)} s`;
+}
+
+export function formatLoad(): string {
+  return `load average ${loadavg()[0]!.toFixed(1)}`;
 }
 
 export function textOption(name: string): string | undefined {

@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { type ServiceName } from '@etcd-kloset/platform';
 import { type Reaper, startReaper } from '@etcd-kloset/testing';
+import { readCpuSeconds, readMemory } from '../process-usage.ts';
 
 /** The controller does not share Redis and stores with the services, but is started in the same way. */
 export type ProgramName = ServiceName | 'controller';
@@ -84,22 +84,17 @@ export class ServiceProcess {
 
   /** Resident memory now, in bytes. */
   rss(): number {
-    const status = readFileSync(`/proc/${this.pid}/status`, 'utf8');
-    return Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1]) * 1024;
+    return readMemory(this.pid, 'VmRSS');
   }
 
   /** Peak resident memory, in bytes. */
   peakRss(): number {
-    const status = readFileSync(`/proc/${this.pid}/status`, 'utf8');
-    return Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1]) * 1024;
+    return readMemory(this.pid, 'VmHWM');
   }
 
   /** The CPU time that the process has used. */
   cpuSeconds(): number {
-    // Skip the process name, which is in parentheses and may contain spaces. The two fields are utime and
-    // stime, in hundredths of a second.
-    const fields = readFileSync(`/proc/${this.pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
-    return (Number(fields[11]) + Number(fields[12])) / 100;
+    return readCpuSeconds(this.pid);
   }
 
   /** Returns the first matching log line, waiting for it if necessary. Rejects if the process exits first. */
