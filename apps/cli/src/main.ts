@@ -25,6 +25,11 @@ const DUPLICATE_SIGNAL_MS = 300;
 // speed. V8 reads the flag at every collection, so it can be set at run time.
 setFlagsFromString('--semi-space-growth-factor=1');
 
+// The join job copies bytes in native code, so V8's optimizing compilers would mostly add to its idle memory. Loading the
+// command's modules would already start them.
+if (process.argv[2] === 'join')
+  for (const flag of ['--no-turbofan', '--no-maglev', '--optimize-for-size']) setFlagsFromString(flag);
+
 // The compile cache halves the time to load a command. The path repeats `resolveXdgFolder`, because importing that
 // would load a library.
 const { HOME = '', XDG_CACHE_HOME = path.join(HOME, '.cache') } = process.env;

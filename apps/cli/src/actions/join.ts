@@ -4,6 +4,7 @@ import { pollUntil } from '@etcd-kloset/timing';
 import { readApiKey } from '../api/read-api-key.ts';
 import { type Action } from '../commands/command.ts';
 import { type joinOptions } from '../commands/join.ts';
+import { collectGarbageEarly } from '../join/collect-garbage-early.ts';
 import { inspectKubeadmHost, type KubeadmHost } from '../join/inspect-kubeadm-host.ts';
 import { connectJoinApi } from '../join/join-api.ts';
 import { createStateLog, runJoinJob } from '../join/run-join-job.ts';
@@ -26,6 +27,7 @@ export const join: Action<typeof joinOptions> = async ({ options, environment, r
       if (error instanceof UsageError) throw error;
       return void log.fail(error, signal);
     });
+  const stopCollections = collectGarbageEarly();
   try {
     for (;;)
       await runJoinJob(await pollUntil(tryInspectHost, { intervalMs: INSPECTION_RETRY_MS, signal }), {
@@ -39,5 +41,7 @@ export const join: Action<typeof joinOptions> = async ({ options, environment, r
   } catch (error) {
     if (!signal.aborted) throw error;
     return 0;
+  } finally {
+    stopCollections();
   }
 };

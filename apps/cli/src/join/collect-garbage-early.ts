@@ -1,0 +1,33 @@
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+const CHECK_MS = 5000;
+const GROWTH_BYTES = 4_000_000;
+
+/**
+ * The job runs on every control-plane host, and is idle most of the time. V8 would keep the garbage of a round or a
+ * backup for a long time.
+ *
+ * @returns a function that ends the collections
+ */
+export function collectGarbageEarly(): () => void {
+  let collectedBytes = 0;
+  const timer = setInterval(() => {
+    if (readHeapBytes() < collectedBytes + GROWTH_BYTES) return;
+    collectGarbage();
+    collectedBytes = readHeapBytes();
+  }, CHECK_MS);
+  return () => clearInterval(timer);
+}
+
+function collectGarbage(): void {
+  // V8 offers the function only to contexts that are created after the flag is set.
+  setFlagsFromString('--expose-gc');
+  // This flavor also returns the freed pages to the operating system.
+  (runInNewContext('gc') as NodeJS.GCFunction)({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+}
+
+function readHeapBytes(): number {
+  const { total_physical_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
+  return heapBytes + bufferBytes;
+}
