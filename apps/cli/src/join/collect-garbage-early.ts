@@ -1,5 +1,5 @@
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { getHeapStatistics } from 'node:v8';
+import { collectAllGarbage } from '@etcd-kloset/etcd';
 
 const CHECK_MS = 5000;
 const GROWTH_BYTES = 4_000_000;
@@ -14,17 +14,10 @@ export function collectGarbageEarly(): () => void {
   let collectedBytes = 0;
   const timer = setInterval(() => {
     if (readHeapBytes() < collectedBytes + GROWTH_BYTES) return;
-    collectGarbage();
+    collectAllGarbage();
     collectedBytes = readHeapBytes();
   }, CHECK_MS);
   return () => clearInterval(timer);
-}
-
-function collectGarbage(): void {
-  // V8 offers the function only to contexts that are created after the flag is set.
-  setFlagsFromString('--expose-gc');
-  // This flavor also returns the freed pages to the operating system.
-  (runInNewContext('gc') as NodeJS.GCFunction)({ type: 'major', execution: 'sync', flavor: 'last-resort' });
 }
 
 function readHeapBytes(): number {
