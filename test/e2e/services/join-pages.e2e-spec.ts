@@ -71,8 +71,8 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the pages abou
       await site.awaitFollower();
       await cluster.stopJobs();
       await site.run(['api']);
-      const { id } = await site.call<Job>('POST', '/v1/clusters/prod/backups');
-      const readJob = (): Promise<Job> => site.call('GET', `/v1/jobs/${id}`);
+      const { job } = await site.call<{ job: Job }>('POST', '/v1/clusters/prod/backups');
+      const readJob = (): Promise<Job> => site.call('GET', `/v1/jobs/${job.id}`);
       await site.until(
         'the backup waits',
         async () => (await readJob()).error?.code === 'etcd.job-disconnected',

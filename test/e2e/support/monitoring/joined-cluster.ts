@@ -61,7 +61,7 @@ export class JoinedCluster {
   }
 
   async stopJobs(indexes = [...this.#jobs.keys()]): Promise<void> {
-    await Promise.all(indexes.map((index) => this.#jobs.get(index)!.stop('SIGKILL')));
+    await Promise.all(indexes.map((index) => this.#jobs.get(index)!.stop()));
     for (const index of indexes) this.#jobs.delete(index);
   }
 
