@@ -284,7 +284,7 @@ await describeWith(tools, 'the join manifest', ([redisServer, kubeApiserver, { p
 
 await describeWith(provideTool('helm'), "the chart with the manual's join key", () => {
   it("gives the job the chart's image", async () => {
-    const config = { api: { ...api, joinKeys: [keyEntry] } };
+    const config = { api: { ...api, joinKeys: [keyEntry] }, stores: { main: { url: 's3://backups/main' } } };
     const rendered = await helmTemplate({ image: { name: 'registry.example.net/kloset', tag: '7' }, config });
     expect(rendered).toMatch(/joinKeys:[^]*?image: registry.example.net\/kloset:7\n/);
   });

@@ -49,7 +49,12 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the pages abou
 
   /** Expects that exactly these messages arrive next, in any order. */
   async function expectMessages(titles: readonly string[], stepMs?: number): Promise<void> {
-    const listNew = (): string[] => site.receivers.listTitles('slack').slice(readCount);
+    // After a jump of the clock, the workers look stopped until their next heartbeat.
+    const listNew = (): string[] =>
+      site.receivers
+        .listTitles('slack')
+        .filter((title) => !title.endsWith('No worker is running'))
+        .slice(readCount);
     await advanceUntil(`Slack gets ${titles.join()}`, () => listNew().length >= titles.length, stepMs);
     expect(listNew().sort()).toEqual(titles.toSorted());
     readCount += titles.length;

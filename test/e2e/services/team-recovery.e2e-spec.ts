@@ -52,6 +52,14 @@ await describeWith(
         action === 'recover' ? `${actor} ${detail}` : [],
       );
     }
+    /** Each snapshot of a joined cluster has these files. */
+    async function backUpWithHostFiles(): Promise<void> {
+      const { folder: store, identityFile } = system.stores['main']!;
+      await runJson([
+        ...['backup', '--store', store, '--key-file', identityFile, '--cluster', 'prod'],
+        ...['--endpoints', hosts[0].endpoint, '--attach-preset', 'kubeadm', '--attach-root', hosts[0].root],
+      ]);
+    }
     async function loseData(host: SimulatedHost): Promise<void> {
       await host.switchOff();
       rmSync(path.join(host.root, 'var/lib/etcd/member'), { recursive: true });
@@ -87,11 +95,7 @@ await describeWith(
         },
       });
       await hosts[0].put(KEY, 'backed up');
-      const { folder: store, identityFile } = system.stores['main']!;
-      await runJson([
-        ...['backup', '--store', store, '--key-file', identityFile, '--cluster', 'prod'],
-        ...['--endpoints', hosts[0].endpoint, '--attach-preset', 'kubeadm', '--attach-root', hosts[0].root],
-      ]);
+      await backUpWithHostFiles();
       await system.runAll(['api', 'snapshot-worker', 'chunk-worker', 'storage-writer']);
       env['ETCD_KLOSET_API_KEY'] = system.apiKey;
       team = ['--api', system.apiUrl, '--cluster', 'prod'];
@@ -120,6 +124,7 @@ await describeWith(
     });
 
     it("gives the survivor's data and the store's host files to emptied hosts, despite an interruption", async () => {
+      await backUpWithHostFiles();
       const snapshots = await runJson<unknown[]>(['snapshots', ...team], env);
       const revision = await hosts[0].put(KEY, 'not backed up');
       await Promise.all([loseData(hosts[1]), loseData(hosts[2])]);
