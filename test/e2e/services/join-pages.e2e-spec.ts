@@ -15,7 +15,7 @@ const STEP_MS = 130_000;
 const UNKNOWN = 'etcd unavailable: state unknown';
 
 await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the pages about a joined cluster', () => {
-  const site = new Installation();
+  let site: Installation;
   let cluster: JoinedCluster;
   let readCount = 0;
 
@@ -60,18 +60,22 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the pages abou
     readCount += titles.length;
   }
 
-  beforeAll(async () => {
+  async function startSite(): Promise<void> {
+    site = new Installation();
     await site.start({ etcd: { members: 3, tls: 'mutual' } });
     cluster = new JoinedCluster(site);
     site.configure(({ api }) => (api.storeScan = '2s'));
-    await site.run(['api', ...WORKERS, 'follower']);
+    await site.run(['api', ...WORKERS]);
     await cluster.join();
-  }, TIMEOUT_MS);
+  }
+
+  beforeAll(startSite, TIMEOUT_MS);
   afterAll(() => site.stop());
 
   it(
     'are not sent for a restart of the relay, during which a backup and the follower wait for the jobs',
     async () => {
+      await site.run(['follower']);
       await site.call('PATCH', '/v1/clusters/prod', { followSeconds: 1 });
       await site.awaitFollower();
       await cluster.stopJobs();
@@ -93,8 +97,6 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the pages abou
       await site.awaitFollower();
       expect(await listProofs()).not.toContain('unproven');
       await expectMessages([]);
-      await site.call('PATCH', '/v1/clusters/prod', { followSeconds: null });
-      await site.end('follower');
     },
     TIMEOUT_MS,
   );
@@ -102,6 +104,9 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the pages abou
   it(
     'tell a disconnected job from a dead member',
     async () => {
+      // The jumps of the clock would also be reported as a delay of the continuous backup.
+      await site.stop();
+      await startSite();
       await cluster.stopJobs([2]);
       await expectMessages(['[WARNING] Join job does not report'], 4 * MINUTE_MS);
       await site.etcd.members[2]!.stop();
