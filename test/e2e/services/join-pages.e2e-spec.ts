@@ -138,6 +138,8 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the pages abou
     'are not sent while a recorded recovery keeps the jobs away, whose return starts a backup',
     async () => {
       const { store, ring } = await openAsOwner(site.store);
+      // The entry gets the time of the services, whose clock is ahead.
+      store.storage.now = () => Promise.resolve(new Date(site.clock.now()));
       const record = { action: 'recover', detail: 'on new hosts' } as const;
       await appendWithDeadline(clusterByName(store, ring, 'prod'), ACCESS_ENTRY, record, 'team');
       await cluster.stopJobs();
