@@ -1,4 +1,5 @@
 /* One replica of the API holds the tunnels of a whole fleet, and is then restarted. */
+/* eslint-disable @nx/enforce-module-boundaries -- The imitated jobs use the real job's connection and back-off. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describeError } from '@etcd-kloset/errors';

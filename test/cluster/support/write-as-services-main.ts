@@ -49,7 +49,7 @@ try {
   };
   const { endpoints } = connection;
   const report = {
-    storedCredentials: Object.keys(credentials!),
+    storedCredentials: Object.keys(credentials),
     members: await Promise.all(
       endpoints.map((endpoint) => tryCalls({ ...connection, endpoints: [endpoint], onlyEndpoints: true })),
     ),

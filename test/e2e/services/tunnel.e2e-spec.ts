@@ -14,7 +14,7 @@ import {
   temporaryFolder,
 } from '@etcd-kloset/testing';
 import { MINUTE_MS, pollUntil } from '@etcd-kloset/timing';
-import { runCommand, runJson } from '../support/command.ts';
+import { runCommand } from '../support/command.ts';
 import { JoinJob, readJoinVariables } from '../support/hosts/join-job.ts';
 import { generateServiceAccountKey, KubeadmHost } from '../support/hosts/kubeadm-host.ts';
 import { openAsOwner } from '../support/open-as-owner.ts';
@@ -58,9 +58,9 @@ await describeWith(requireRedis(), 'a joined cluster behind a gateway', (redisSe
       ETCD_KLOSET_API_KEY: system.apiKey,
     });
   const countAnsweringMembers = async (): Promise<number> =>
-    (await bodyOf(api.POST('/v1/clusters/{cluster}/probe', { params }))).members?.filter(
+    (await bodyOf(api.POST('/v1/clusters/{cluster}/probe', { params }))).members.filter(
       ({ status }) => status,
-    ).length ?? 0;
+    ).length;
   const waitUntilStored = (key: string, value: string): Promise<unknown> =>
     pollUntil(async () => (await runCommand(['get', 'latest', key, ...inStore()])).stdout.trim() === value, {
       intervalMs: 1000,

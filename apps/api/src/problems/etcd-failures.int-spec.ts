@@ -2,14 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { mock } from 'node:test';
 import { recordFailedBackup } from '@etcd-kloset/jobs/internal';
 import { listJournal } from '@etcd-kloset/kloset';
-import {
-  describeWith,
-  EtcdCluster,
-  RedisServer,
-  requireEtcd,
-  requireRedis,
-  reserveFreePorts,
-} from '@etcd-kloset/testing';
+import { describeWith, EtcdCluster, RedisServer, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { call, until, untilScanned } from '../spec-support/call.ts';
 import { putRecords } from '../spec-support/put-records.ts';
 import { startTestApi, type TestApi } from '../spec-support/test-api.ts';

@@ -186,7 +186,7 @@ export class EtcdProbesService {
     let memberFaults: MemberFault[] | undefined;
     // The hosts of `setup` judge the members themselves.
     if (probe?.quorum === true && stored.policy?.managedBy !== 'setup') {
-      const route = { hasTunnel: hasTunnel(cluster), onlyEndpoints: cluster.onlyEndpoints === true };
+      const route = { hasTunnel: hasTunnel(cluster), onlyEndpoints: cluster.onlyEndpoints };
       const faults = listMemberFaults(probe, route);
       memberFaults = watch.confirmMemberFaults(faults, stored.readiness?.members ?? [], testAtMs);
     } else watch.reset();

@@ -1,5 +1,4 @@
 import { type IncomingMessage, type Server, ServerResponse } from 'node:http';
-import { type Socket } from 'node:net';
 import { RELAY_PROTOCOL } from '@etcd-kloset/platform';
 import { markUpgrade } from './accept-web-socket.ts';
 import { type RelayService } from './relay.service.ts';
@@ -14,8 +13,8 @@ export function acceptUpgrades(server: Server, relay: RelayService): void {
     method === 'GET' &&
     (upgrade === RELAY_PROTOCOL || (upgrade?.toLowerCase() === 'websocket' && url.startsWith('/v1/join/')));
   Object.assign(server, { shouldUpgradeCallback });
-  server.on('upgrade', (request, stream, firstBytes) => {
-    const socket = (stream as Socket).on('error', ignoreError);
+  server.on('upgrade', (request, _, firstBytes) => {
+    const socket = request.socket.on('error', ignoreError);
     if (firstBytes.length > 0) socket.unshift(firstBytes);
     if (request.headers.upgrade === RELAY_PROTOCOL) {
       relay.acceptWorker(request.url!, socket);

@@ -133,8 +133,10 @@ export class RelayService extends BackgroundService {
     accept: () => WebSocket | undefined,
   ): Promise<void> {
     const worker = await connectToRelay(this.redis, tunnelId, AbortSignal.timeout(FORWARD_MS), ticket).catch(
-      (error: unknown) =>
-        void this.boot.log.warn('A connection of a join job could not be forwarded.', { error }),
+      (error: unknown) => {
+        this.boot.log.warn('A connection of a join job could not be forwarded.', { error });
+        return undefined;
+      },
     );
     if (worker === undefined)
       throw new ApiError('join.not-connected', 'No worker waits for this connection.');

@@ -166,7 +166,7 @@ export {
   listAccessibleClusterIds,
   readClusterName,
 } from './cluster/cluster-config.ts';
-export { listObsoleteConfigNames, recordObsoleteConfigs } from './cluster/obsolete-configs.ts';
+export { listObsoleteConfigNames, recordObsoleteConfigs } from './prune/obsolete-configs.ts';
 export { hasAnyClusterObject } from './cluster/has-cluster-objects.ts';
 export { concernsOnlyCluster, isRefusedObjectError, mapReadableClusters } from './cluster/refused-objects.ts';
 export { readExpiryStart } from './cluster/expiry-start.ts';

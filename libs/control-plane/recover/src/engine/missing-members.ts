@@ -79,7 +79,7 @@ export async function addMissingMembers(
   });
   const remark = describeMissingMembers(session, members, hosts);
   if (remark === undefined) return error;
-  return new RecoverError(error.code as RecoverError['code'], error.message, {
+  return new RecoverError(error.code, error.message, {
     advice: [error.advice ?? [], remark].flat().join('\n'),
     context: error.context,
   });

@@ -8,8 +8,8 @@ import {
   listJournal,
   readJournalEntries,
 } from '../journal/journal.ts';
-import { readClusterDefinition } from './cluster-config.ts';
-import { type Cluster, withoutCacheOrOlderVersions } from './cluster-folder.ts';
+import { readClusterDefinition } from '../cluster/cluster-config.ts';
+import { type Cluster, withoutCacheOrOlderVersions } from '../cluster/cluster-folder.ts';
 
 const OBSOLETE_ENTRY: JournalEntryType<{ before: number }> = {
   name: 'obsolete',
