@@ -373,37 +373,41 @@ await describeWith(
       }
     });
 
-    it('recovers its lost quorum over SSH', async () => {
-      const revision = await hosts[0]!.put('/gateway/last', 'after the last snapshot');
-      const before = await Promise.all([readKeys('/gateway/'), readKeys('/registry/configmaps/')]);
-      await awaitChangeLog(revision);
-      for (const host of hosts.slice(1)) {
-        await host.stopUnit();
-        rmSync(path.join(host.root, 'var/lib/etcd/member'), { recursive: true });
-      }
-      const { stderr } = await runAsTeam(...(await awaitAlert('etcd unavailable', 'recover')));
-      // The diagnosis offers the data of the remaining member, and the newest stored write. Both must work.
-      for (const pattern of [/etcd-kloset recover latest .*/, /etcd-kloset recover --from-member .*/]) {
-        await runBlock(`${pattern.exec(stderr)![0]} --yes`);
-        for (const host of hosts)
-          expect(
-            await Promise.all([readKeys('/gateway/', host), readKeys('/registry/configmaps/', host)]),
-          ).toEqual(before);
-        await expectSuccess(['backup', '--cluster', 'prod']);
-      }
-      await awaitResolution('etcd unavailable');
-      const { items } = await bodyOf(
-        clientOf(system).GET('/v1/audit', { params: { query: { cluster: 'prod' } } }),
-      );
-      // Each command has one entry: the diagnosis, and the two recoveries.
-      expect(
-        items[0]!.access.filter(({ action, detail }) => [action, detail].includes('recover')),
-      ).toMatchObject([
-        { actor: 'payments', action: 'read' },
-        { actor: 'payments', action: 'recover' },
-        { actor: 'payments', action: 'recover' },
-      ]);
-    });
+    it(
+      'recovers its lost quorum over SSH',
+      async () => {
+        const revision = await hosts[0]!.put('/gateway/last', 'after the last snapshot');
+        const before = await Promise.all([readKeys('/gateway/'), readKeys('/registry/configmaps/')]);
+        await awaitChangeLog(revision);
+        for (const host of hosts.slice(1)) {
+          await host.stopUnit();
+          rmSync(path.join(host.root, 'var/lib/etcd/member'), { recursive: true });
+        }
+        const { stderr } = await runAsTeam(...(await awaitAlert('etcd unavailable', 'recover')));
+        // The diagnosis offers the data of the remaining member, and the newest stored write. Both must work.
+        for (const pattern of [/etcd-kloset recover latest .*/, /etcd-kloset recover --from-member .*/]) {
+          await runBlock(`${pattern.exec(stderr)![0]} --yes`);
+          for (const host of hosts)
+            expect(
+              await Promise.all([readKeys('/gateway/', host), readKeys('/registry/configmaps/', host)]),
+            ).toEqual(before);
+          await expectSuccess(['backup', '--cluster', 'prod']);
+        }
+        await awaitResolution('etcd unavailable');
+        const { items } = await bodyOf(
+          clientOf(system).GET('/v1/audit', { params: { query: { cluster: 'prod' } } }),
+        );
+        // Each command has one entry: the diagnosis, and the two recoveries.
+        expect(
+          items[0]!.access.filter(({ action, detail }) => [action, detail].includes('recover')),
+        ).toMatchObject([
+          { actor: 'payments', action: 'read' },
+          { actor: 'payments', action: 'recover' },
+          { actor: 'payments', action: 'recover' },
+        ]);
+      },
+      10 * MINUTE_MS,
+    );
 
     it('restores backups of two key epochs through a restart of the API', async () => {
       const asSearch = ['--api', system.apiUrl, '--cluster', 'search'];

@@ -15,7 +15,7 @@ import { indexNewPeriods, SHORTEST_INDEX_MS } from './update-header-indexes.ts';
 /** A follower that has just started writes no index, because many of them may start at once. */
 const FIRST_INDEX_AFTER_MS = 5 * 60_000;
 /** The kept headers are indexed once this many are new, and at most once in this time. */
-const MIN_NEW_HEADERS = 10;
+const MIN_NEW_HEADERS = 5;
 const MIN_STEP_MS = 4 * 60_000;
 const MAX_KEPT_BYTES = 256 * 1024;
 

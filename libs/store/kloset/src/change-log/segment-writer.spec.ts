@@ -313,15 +313,15 @@ describe('header indexes', () => {
     expect(storage.requests.filter((each) => each.startsWith('get')).length).toBeLessThan(6);
   });
 
-  it('leave a reader at most three indexes and nine segments of the current day', async () => {
+  it('leave a reader at most three indexes and four segments of the current day', async () => {
     await putEveryMinute([new Follower({ rollsUp: false })], 14 * 60 + 59);
     const expected = await readSpans();
     storage.requests.length = 0;
     expect(await readSpans(withMemo())).toBe(expected);
     const reads = storage.requests.filter((each) => each.startsWith('get'));
     // Among 900 random ids, one can look like a retraction, which is never taken from an index.
-    const olderIds = (await listIds((id) => !isIndexId(id))).slice(0, -9);
-    expect(reads).toHaveLength(12 + olderIds.filter(isRetractionId).length);
+    const olderIds = (await listIds((id) => !isIndexId(id))).slice(0, -4);
+    expect(reads).toHaveLength(7 + olderIds.filter(isRetractionId).length);
     // These are the only names that release 0.3 accepts.
     for (const name of storage.objects.keys())
       if (name.includes('/0-index/')) expect(name).toMatch(/z-(15|60|360|1440)-[0-9a-f]{8}$/);
@@ -335,7 +335,7 @@ describe('header indexes', () => {
       storage.requests.length = 0;
       await putEveryMinute([follower], 20);
       expect(storage.requests.filter((each) => !each.startsWith('put'))).toEqual([]);
-      expect(storage.requests.filter((each) => each.includes('/0-index/'))).toHaveLength(2);
+      expect(storage.requests.filter((each) => each.includes('/0-index/'))).toHaveLength(4);
       const { problems } = await checkStore(test.store, { ring: test.ring });
       expect(problems.filter(({ object }) => object.startsWith('followed/'))).toEqual([]);
     },
