@@ -1,4 +1,5 @@
 /* Three join jobs reach two replicas of the API through a gateway, while parts fail. Each test continues the one before. */
+import { readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import path from 'node:path';
 import { bodyOf, type components, type KlosetClient } from '@etcd-kloset/client';
@@ -169,18 +170,28 @@ await describeWith(requireRedis(), 'a joined cluster behind a gateway', (redisSe
   it('keeps the members if one of its hosts starts a cluster of its own', async () => {
     const before = await readCluster();
     await jobs[0]!.stop();
-    const host = createHost(etcd.members[0]!.name, otherEtcd);
+    const { name, peerUrl } = etcd.members[0]!;
+    const member = { name, peerUrl, endpoint: otherEtcd.endpoints[0]! };
+    const host = new KubeadmHost(hosts[0]!.root, {
+      etcd: otherEtcd,
+      member,
+      serviceAccountKey,
+      clusterName: 'prod',
+    });
     const job = new JoinJob(host, variables);
     await job.waitForLog('still answers');
     await job.stop();
     expect(await readCluster()).toMatchObject({ version: before.version });
-    jobs[0] = new JoinJob(createHost(etcd.members[0]!.name, etcd), variables);
+    jobs[0] = new JoinJob(createHost(name, etcd), variables);
     await jobs[0].completeRound();
   });
 
   it('refuses a restored copy while the original answers, or is only briefly silent', async () => {
     const before = await readCluster();
-    const copy = new JoinJob(createHost('copy', otherEtcd), variables);
+    const host = createHost('copy', otherEtcd);
+    // A copy of a disk has the machine id of its original.
+    host.write('/etc/machine-id', readFileSync(path.join(hosts[0]!.root, 'etc/machine-id'), 'utf8'));
+    const copy = new JoinJob(host, variables);
     await copy.waitForLog('still answers');
     await Promise.all(jobs.map((job) => job.stop()));
     copy.startRound();

@@ -1,7 +1,6 @@
 import { asRequired, valueOption } from '../options/option.ts';
 import { apiOptions, outputOptions } from '../options/shared-options.ts';
 import { parseClusterName } from '../options/value-parsers.ts';
-import { UsageError } from '../usage-error.ts';
 import { defineCommand } from './command.ts';
 import { hostOptions } from './recover.ts';
 
@@ -46,8 +45,5 @@ run it as a systemd unit on each of those hosts.`,
 
 function parseHostFilesKey(text: string): string {
   if (/^[A-Za-z0-9+/]{43}=$/.test(text)) return text;
-  throw new UsageError(
-    'This is not the fingerprint of a key.',
-    'Copy ETCD_KLOSET_HOST_FILES_KEY from the manifest of the join job.',
-  );
+  throw new Error('is not a fingerprint: copy ETCD_KLOSET_HOST_FILES_KEY from the manifest of the join job');
 }

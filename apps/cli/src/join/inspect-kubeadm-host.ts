@@ -52,7 +52,7 @@ export async function inspectKubeadmHost(root: string, givenName: string | undef
   const keyFile =
     (await findApiServer(files))?.serviceAccountKeyFile ?? `${await findCertificatesFolder(files)}/sa.key`;
   const derive = createDeriver(await readFile(keyFile), keyFile);
-  const machine = [member.name, ...(await readMachineIds(files))];
+  const machine = [member.name, member.peerUrls, ...(await readMachineIds(files))];
   const { caFile, certFile, keyFile: clientKeyFile } = member.tls;
   const tls = {
     ca: await readFile(caFile),
@@ -75,7 +75,8 @@ export async function inspectKubeadmHost(root: string, givenName: string | undef
 
 async function readClusterName(files: HostFiles): Promise<string> {
   const admin = await readKubeconfig(files, ADMIN_KUBECONFIG);
-  if (admin === undefined) throw unsupportedHostError(`has no client certificate in ${ADMIN_KUBECONFIG}`);
+  if (admin === undefined)
+    throw new UsageError(`This host has no ${ADMIN_KUBECONFIG} that names its cluster.`, HOW_TO_NAME);
   if (!DEFAULT_NAMES.includes(admin.clusterName)) return admin.clusterName;
   throw new UsageError(
     `This cluster has the default name "${admin.clusterName}", like many others.`,

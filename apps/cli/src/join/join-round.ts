@@ -113,7 +113,8 @@ async function settle<Value>(
 
 function unknownKeyError(): KlosetError {
   return new CliError('join.refused', "--host-files-key is not a key of the cluster's store.", {
-    advice: 'Fetch the manifest of the join job again, and apply it.',
+    advice:
+      'Fetch the manifest of the join job again. Apply it, or copy its ETCD_KLOSET_HOST_FILES_KEY into the unit.',
   });
 }
 

@@ -9,7 +9,7 @@ const PKI = '/etc/kubernetes/pki';
 
 interface HostOptions {
   readonly etcd: EtcdCluster;
-  readonly member: EtcdMember;
+  readonly member: Pick<EtcdMember, 'name' | 'endpoint' | 'peerUrl'>;
   readonly serviceAccountKey: string;
   /** Default: kubeadm's. */
   readonly clusterName?: string;
