@@ -33,7 +33,9 @@ export async function simulateChangeLog({
     batchTimesMs.push(time);
   if (batchTimesMs.length === 0) return;
   const batches = batchTimesMs.map((time) => {
-    kubernetes.advanceTo(new Date(time), 0.15);
+    // A rollout deletes an old Helm release, which the alert would report together with the namespace.
+    const isNearDeletion = time >= namespaceDeletion.at - MINUTE_MS;
+    kubernetes.advanceTo(new Date(time), isNearDeletion ? 0 : 0.15);
     if (time >= namespaceDeletion.at) kubernetes.deleteNamespace(namespaceDeletion.namespace);
     return kubernetes.takeChanges();
   });
