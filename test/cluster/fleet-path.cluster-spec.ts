@@ -34,7 +34,7 @@ const [CONNECT] = readCommands('docs/monitoring.md', 'Connect to the API') as [s
 const [SET_STORE] = readCommands(LOSS_PAGE, 'Recover the management cluster') as [string];
 const FOR_PROD = 'export KUBECONFIG=/root/prod.conf';
 const SNAPSHOT = /^\d{8}t\d{9}z-[0-9a-f]{8}$/;
-const ANSWERS = { ') [1]: ': '', 'Type yes: ': 'yes', 'to sign 1 definition: ': 'yes' };
+const ANSWERS = { ') [1]: ': '', 'Type yes: ': 'yes', 'to sign 2 definitions: ': 'yes' };
 
 describe('the path for a fleet', () => {
   const cluster = useCluster({ controlPlanes: 1 }, { shared: true });
@@ -100,7 +100,7 @@ describe('the path for a fleet', () => {
     await run('cp', [inRepository('docs/examples/consume-events.mjs'), `${cluster().hosts.share}/consumer`]);
     const [consume] = readCommands(REQUESTS_PAGE, 'Receive the event');
     await sh(`cd /share/consumer; ${consume!.trim()} >~/events.log 2>&1 &`);
-    await waitFor('the event', () => sh(`grep '^backup.committed prod {"ok":true.*"ci"' ~/events.log`));
+    await waitFor('the event', () => sh(`grep '^backup.committed prod {.*"requesters":.*"ci"' ~/events.log`));
     await expectProtected('management', 'prod');
     expect(await readSlackMessages(cluster())).toHaveLength(1);
   });
@@ -160,6 +160,13 @@ describe('the path for a fleet', () => {
     expect(output).not.toContain('etcd-kloset setup');
     await sh(/remove their nodes: (.*)/.exec(output)![1]!);
     await waitFor('the API', () => sh(CONNECT), 5000);
+    await waitFor(
+      'the join job on the new host',
+      () =>
+        sh(`kubectl -n kube-system wait pods -l app.kubernetes.io/name=etcd-kloset-join \\
+          --field-selector spec.nodeName=cp2 --for condition=Ready`),
+      5000,
+    );
     await sh(readCommands(LOSS_PAGE, 'Check the result')[0]!);
     await expectProtected('management', 'prod');
   });
