@@ -12,10 +12,7 @@ import { ClusterFailures, type Disruption, NIGHTLY, OUTAGES, UNAVAILABLE } from 
 
 const release = await buildEarlierRelease(PREVIOUS_RELEASE);
 const SERVICES: readonly ServiceName[] = ['api', ...WORKERS, 'follower', 'store-keeper'];
-const [FAILED, RECOVERED] = [
-  formatTitle('critical', 'Backup failed: etcd does not answer'),
-  formatTitle('resolved', 'Backup failed: etcd does not answer'),
-];
+const [FAILED, RECOVERED] = [formatTitle('critical', UNAVAILABLE), formatTitle('resolved', UNAVAILABLE)];
 const [ROTATING, ROTATED] = [
   formatTitle('warning', 'Old key still in use'),
   formatTitle('resolved', 'Old key still in use'),
@@ -100,7 +97,7 @@ const DAYS: readonly Day[] = [
       // This replica has never reached that etcd.
       await keys.run(['api']);
     },
-    messages: [formatTitle('critical', UNAVAILABLE)],
+    messages: [FAILED],
   },
   {
     async work() {
@@ -118,7 +115,7 @@ const DAYS: readonly Day[] = [
         return false;
       });
     },
-    messages: [formatTitle('resolved', UNAVAILABLE)],
+    messages: [RECOVERED],
   },
   {
     disruption: restart,

@@ -121,7 +121,7 @@ export class ClusterFailures {
       this.#links.silent.endNetworkInterruption(),
       writeFile(this.#attachment, 'content'),
       this.#changePassword(WRONG_PASSWORD, ROOT.password),
-      this.#putSettings(),
+      this.#site.writeBackDeletedKeys('/settings/', 'emptied', this.#emptiedEtcd),
     ]);
   }
 

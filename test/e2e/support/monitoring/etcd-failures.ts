@@ -300,7 +300,7 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
     },
     cause: ({ etcd }) => etcd.etcdctl(['del', '--prefix', '/settings/']),
     says: /most of its keys\. 40 keys under \/settings\/ were deleted.*write-back latest \/settings\/ --revision/s,
-    remedy: putSettings,
+    remedy: (site) => site.writeBackDeletedKeys('/settings/'),
   },
   {
     title: 'a member is corrupt',
