@@ -74,8 +74,10 @@ await describeWith(requireRestoreTools(), 'RestoreRuns under the chart’s permi
     });
 
     it('counts a tenant’s keys before the approval, and gives no Job a ticket until then', async () => {
+      // The follower stores the newer key, so `latest` would include it.
+      const { snapshot } = await backupThroughApi(bed.system, 'clusters-shop.etcd');
       await bed.etcd.etcdctl(['put', '/tenant-a/newer', 'x']);
-      const { plan } = await shop.plan('tenant', {}, { prefix: '/tenant-a/', clients: [] });
+      const { plan } = await shop.plan('tenant', { snapshot }, { prefix: '/tenant-a/', clients: [] });
       expect(plan!.summary).toContain('0 to create, 0 to overwrite, 1 to delete');
       expect(await shop.kubectl('get jobs,secrets --output name')).toBe('');
     });
