@@ -54,8 +54,10 @@ k wait --for=condition=Ready "pod/$SET-trial" --timeout=5m
 k exec "$SET-trial" -- sh -ec 'cd /volume; touch file; tar -czf file.tgz file'
 delete_helpers
 MEMBERS=$(pods | sed "s|.*|&=${SCHEME:-https}://&.$SERVICE.$NAMESPACE.svc:2380|" | paste -sd, -)
+SHARED= # The first restore chooses the cluster token, which also decides the leases that all members end.
 for POD in $(pods); do
-  etcd-kloset restore "$SNAPSHOT" --quiet --data-dir "$TOKEN/$POD" --name "$POD" --initial-cluster "$MEMBERS" --initial-cluster-token "$TOKEN" >/dev/null
+  RESULT=$(etcd-kloset restore "$SNAPSHOT" --quiet --json --data-dir "$TOKEN/$POD" --name "$POD" --initial-cluster "$MEMBERS" $SHARED)
+  SHARED=$(printf '%s' "$RESULT" | jq --raw-output '"--initial-cluster-token \(.initialClusterToken) --bump-revision \(.bumpRevision)"')
   tar -czf "$TOKEN/$POD.tgz" -C "$TOKEN/$POD/member" snap wal
 done
 

@@ -185,6 +185,9 @@ await describeWith(
     });
 
     it('by the manual procedure stops members that crash or are on a lost node, and replaces a lost volume', async () => {
+      // While a lease has not expired, `restore` refuses a cluster token that it did not choose itself.
+      const client = await bed.etcd.createClient();
+      await client.put('/lock', 'held', await client.grantLease(3600));
       const old = await addEtcd({ pod: APART });
       bed.nodes.damagedVolumes.add(old[1]!);
       await replaceNode('etcd-2');
