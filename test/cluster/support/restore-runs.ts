@@ -59,7 +59,6 @@ export async function installWithRestores(cluster: TestCluster): Promise<void> {
       role: 'admin',
       hash,
       clusters: { 'etcd-kloset.io/declared-by': 'controller' },
-      secretsFolder: 'declared',
     },
   ];
   const controller = {
