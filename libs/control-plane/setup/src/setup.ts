@@ -96,8 +96,9 @@ function installOnHosts(session: Session, confirmedPlan: Plan): Promise<ExitCode
       isInstalled && clusterInStore !== undefined
         ? await writeRecoverySheet(session, plan, clusterInStore)
         : undefined;
+    // Missing files can be the cause of an open problem, and these checks then say which hosts to add.
     const totalLossChecks =
-      clusterInStore === undefined || hostChecks.some(hasFailed)
+      clusterInStore === undefined || hostChecks.some((check) => check.name !== 'health' && hasFailed(check))
         ? []
         : await checkTotalLoss(clusterInStore, hosts[0]!.member!.kind, session.signal);
     const writesOutside = isInstalled ? await probeIsolation(plan, session.signal) : undefined;
