@@ -21,6 +21,7 @@ async function runWithJob(
       return Promise.resolve(Response.json({ items, next: pages!.length > 0 ? 'more' : undefined }));
     }
     const other = {
+      items: [],
       job: { id: 'j1' },
       sheet: 'The sheet',
       join: attachments && {},
@@ -37,7 +38,7 @@ async function runWithJob(
   };
   return [
     await runSmokeTest(createClient({ url: 'https://api.invalid', fetch }), options),
-    lines.slice(1).join('\n'),
+    lines.slice(2).join('\n'),
   ];
 }
 
@@ -90,6 +91,29 @@ describe('the smoke test', () => {
       true,
       expect.stringContaining('proof: unproven'),
     ]);
+  });
+
+  it.each([
+    ['ok      The API can read every store.', Infinity, [{ error }, { id: 'a1' }]],
+    ['FAILED  Store main: The store is unavailable. Check its URL.', 0, [{ error }]],
+    ['FAILED  Store main: The store is unavailable. Check its URL.', 0, [{ id: 'a1', error }]],
+    ['FAILED  Store main: the API has not opened it yet. Its log names the cause.', 0, [{}]],
+  ])('tests the stores without any cluster, and prints "%s"', async (line, retryTimeoutMs, scans) => {
+    const answers = [{}, ...scans];
+    const fetch = (request: Request | URL | string): Promise<Response> => {
+      const isStores = new URL((request as Request).url).pathname === '/v1/stores';
+      return Promise.resolve(
+        Response.json({ items: isStores ? [{ name: 'main', ...answers.shift() }] : [] }),
+      );
+    };
+    const lines: string[] = [];
+    const passed = await runSmokeTest(createClient({ url: 'https://api.invalid', fetch }), {
+      clusters: [],
+      webhooks: [],
+      retryTimeoutMs,
+      log: (each) => void lines.push(each),
+    });
+    expect([passed, lines[1]]).toEqual([line.startsWith('ok'), line]);
   });
 
   it.each(['failed', 'delayed'])('fails with the cause when the job stays %s', async (state) => {

@@ -5,6 +5,7 @@ import { pollUntil } from '@etcd-kloset/timing';
 
 const POLL_MS = 1000;
 const CONNECT_ATTEMPTS = 120;
+const MAX_STORES = 200;
 /**
  * The smoke test has its own retry timeout, because the services retry for an hour while a store is unavailable. It
  * covers the time in which the join jobs reconnect after an upgrade.
@@ -16,7 +17,7 @@ export interface SmokeTest {
   readonly clusters: readonly string[];
   readonly webhooks: readonly string[];
   readonly log: (line: string) => void;
-  /** How long a backup may keep failing before the test reports its error. */
+  /** How long a store or a backup may keep failing before the test reports its error. */
   readonly retryTimeoutMs?: number;
 }
 
@@ -26,10 +27,10 @@ interface Outcome {
 }
 
 /**
- * Backs up each cluster and sends a test notification to each webhook, and logs one line for each. Then logs the
- * recovery sheet of each cluster that has a backup.
+ * Checks the stores, backs up each cluster and sends a test notification to each webhook, and logs the results. Then
+ * logs the recovery sheet of each cluster that has a backup.
  *
- * @returns whether every backup was verified and every notification was delivered
+ * @returns whether every store can be used, every backup was verified and every notification was delivered
  */
 export async function runSmokeTest(
   client: KlosetClient,
@@ -37,13 +38,16 @@ export async function runSmokeTest(
 ): Promise<boolean> {
   await waitForApi(client);
   log('ok      The API accepts the admin key.');
-  const clusters = namedClusters.length > 0 ? namedClusters : await chooseCluster(client);
-  if (clusters.length === 0) log('skipped No backup was tested, because the services back up no cluster.');
   let allPassed = true;
   const reportCheck = (subject: string, { passed, detail }: Outcome): void => {
     log(`${passed ? 'ok     ' : 'FAILED '} ${subject}: ${detail}`);
     allPassed &&= passed;
   };
+  const storeFailures = await listStoreFailures(client, retryTimeoutMs);
+  if (storeFailures.length === 0) log('ok      The API can read every store.');
+  for (const { name, detail } of storeFailures) reportCheck(`Store ${name}`, { passed: false, detail });
+  const clusters = namedClusters.length > 0 ? namedClusters : await chooseCluster(client);
+  if (clusters.length === 0) log('skipped No backup was tested, because the services back up no cluster.');
   const recoverySheets: string[] = [];
   for (const cluster of clusters) {
     const { snapshot, ...outcome } = await testClusterBackup(client, cluster, retryTimeoutMs);
@@ -112,6 +116,27 @@ async function waitForApi(client: KlosetClient): Promise<void> {
       await sleep(POLL_MS);
     }
   }
+}
+
+interface StoreFailure {
+  readonly name: string;
+  readonly detail: string;
+}
+
+/** The API reports its last scan of each store, so a failure counts only if it lasts until the timeout. */
+function listStoreFailures(client: KlosetClient, timeoutMs: number): Promise<StoreFailure[]> {
+  let failures: StoreFailure[];
+  const probe = async (): Promise<StoreFailure[] | false> => {
+    const { items } = await bodyOf(client.GET('/v1/stores', { params: { query: { limit: MAX_STORES } } }));
+    failures = items
+      .filter(({ id, error }) => id === undefined || error !== undefined)
+      .map(({ name, error }) => ({
+        name,
+        detail: describeFailure(error) ?? 'the API has not opened it yet. Its log names the cause.',
+      }));
+    return failures.length === 0 && failures;
+  };
+  return pollUntil(probe, { intervalMs: POLL_MS, timeoutMs, onTimeout: () => failures });
 }
 
 type BackupOutcome = Outcome & { readonly snapshot?: string };
