@@ -39,6 +39,7 @@ export interface TakenSnapshot {
   readonly timeMs: number;
   /** Whether its backup has reported a data loss or another cluster. */
   readonly hasWarned?: boolean | undefined;
+  readonly isExtraBase?: boolean | undefined;
 }
 
 export class Promises {
@@ -116,13 +117,17 @@ function selectByRules(
     ...Object.entries(PERIODS).flatMap(([rule, getPeriod]) => {
       const count = rules[rule as keyof typeof PERIODS] ?? 0;
       const byPeriod = Map.groupBy(snapshots, ({ timeMs }) => getPeriod(new Date(timeMs + offsetMs)));
-      // A snapshot from after a data loss counts for a period only if the period has no other.
+      // A snapshot from after a data loss counts for a period only if the period has no other, and so does an extra base.
       const newestIds = [...byPeriod.values()]
         .reverse()
         .slice(0, count)
         .flatMap((period) => {
-          const { id, hasWarned } = period.at(-1)!;
-          return hasWarned === true && period.some((each) => each.hasWarned !== true) ? [] : id;
+          const { id, hasWarned, isExtraBase } = period.at(-1)!;
+          const withData = period.filter((each) => each.hasWarned !== true);
+          if (hasWarned === true && withData.length > 0) return [];
+          return isExtraBase === true
+            ? (withData.findLast((each) => each.isExtraBase !== true)?.id ?? id)
+            : id;
         });
       return includesOldest && byPeriod.size < count ? [...newestIds, snapshots[0]!.id] : newestIds;
     }),
