@@ -62,7 +62,7 @@ export async function startFuzzSystem(nodeOptions: readonly string[] = []): Prom
   writeFileSync(path.join(system.folder, 'definitions.pub'), publicKey);
   const endpoints = [...etcd.endpoints, `http://127.0.0.1:${unusedPort!}`];
   const ownPorts = [system.redisServer.url, ...endpoints].map((address) => Number(new URL(address).port));
-  const confinement = confineConnections([...ownPorts, inside.port]);
+  const confinement = confineConnections([...ownPorts, inside.port], system.folder);
   const api = await system.run('embedded', {
     ETCD_KLOSET_STATE: path.join(system.folder, 'state'),
     NODE_OPTIONS: [confinement['NODE_OPTIONS'], ...nodeOptions].join(' '),
