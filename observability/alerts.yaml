@@ -227,7 +227,7 @@ groups:
         expr: max by (code, severity, store, cluster, label_team, cluster_labels) (kloset_problem{code="cluster.left-out"})
         labels: *severity
         annotations:
-          summary: '{{ $labels.cluster }} is not backed up as defined, because its definition is invalid'
+          summary: '{{ $labels.cluster }} is not backed up as defined, because its definition is invalid or missing'
           description: *details
           runbook: docs/runbook.md#klosetclusterleftout
 

@@ -202,7 +202,7 @@ export const definitionsSchema = z
     }),
     publicKeyFile: filePathSchema().optional().meta({
       description:
-        'The matching public key. The API, snapshot workers and followers use only definitions that it verifies. List two keys during a rotation.',
+        'The matching public key. The API, snapshot workers, followers and maintenance workers use only definitions that it verifies. List two keys during a rotation.',
     }),
     credentialsKeyFile: filePathSchema().optional().meta({
       description:
