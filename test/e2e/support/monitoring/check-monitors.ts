@@ -25,8 +25,8 @@ export interface FailureRow {
   /** Absent if the failure has happened while no service was running. */
   readonly cause?: (site: Installation) => unknown;
   readonly remedy: (site: Installation) => unknown;
-  /** A consequence that outlasts the remedy, and then becomes an incident of its own. */
-  readonly followUp?: Pick<FailureRow, 'code' | 'remedy'>;
+  /** The problems that the remedy leaves open, the most severe first. Each is an incident of its own. */
+  readonly followUps?: readonly Pick<FailureRow, 'code' | 'remedy'>[];
   /** A part of the message that people get. */
   readonly says?: string | RegExp;
   /** What `status` reports, with which options of the manual besides those of its cron job. `false`: only the services can know it. */
@@ -47,9 +47,10 @@ export async function checkMonitors(row: FailureRow, promtool: string): Promise<
       await site.until('the first heartbeat', () => site.receivers.pings.length > 0);
       await row.cause(site);
     }
-    const incidents = row.followUp === undefined ? [row] : [row, row.followUp];
-    const messages: Message[] = [];
-    for (const incident of incidents) messages.push(...(await checkAndRemedy(site, incident, promtool)));
+    const { followUps = [] } = row;
+    const messages = await checkAndRemedy(site, row, promtool);
+    for (const [index, followUp] of followUps.entries())
+      messages.push(...(await checkAndRemedy(site, followUp, promtool, followUps.slice(index + 1))));
     await checkServices(site, row.code, undefined, promtool);
     await checkStatus(site, row, false, promtool);
     await site.awaitRound();
@@ -68,11 +69,17 @@ interface Message {
   readonly title: string;
 }
 
-/** Checks that every monitor reports an incident, and ends it. @returns the messages that it must have caused */
+/**
+ * Checks that every monitor reports an incident, and ends it.
+ *
+ * @param others the problems that are open beside it
+ * @returns the messages that it must have caused
+ */
 async function checkAndRemedy(
   site: Installation,
   row: Omit<FailureRow, 'title'>,
   promtool: string,
+  others: FailureRow['followUps'] = [],
 ): Promise<Message[]> {
   const severity = row.severity ?? PROBLEM_KINDS[row.code].severity;
   const title = formatProblemTitle(row);
@@ -94,7 +101,7 @@ async function checkAndRemedy(
   if (row.says !== undefined) expect(site.receivers.listBodies('slack')[0]).toMatch(row.says);
   expect(await findInvalidCommands(problem, { isComplete: true })).toEqual([]);
   await checkServices(site, row.code, { problem, severity }, promtool);
-  await checkStatus(site, row, true, promtool);
+  await checkStatus(site, row, true, promtool, others);
 
   await row.remedy(site);
   await site.until(`the API no longer lists ${row.code}`, async () => (await findProblem()) === undefined);
@@ -143,6 +150,7 @@ async function checkStatus(
   row: Pick<FailureRow, 'code' | 'status'>,
   isOpen: boolean,
   promtool: string,
+  others: FailureRow['followUps'] = [],
 ): Promise<void> {
   const expected = row.status ?? {};
   if (expected === false) return;
@@ -159,7 +167,9 @@ async function checkStatus(
     problems: { code: string; causedBy: string | null }[];
   };
   const causes = problems.filter(({ causedBy }) => causedBy === null);
-  expect(causes).toMatchObject(isOpen ? [{ code, severity }] : []);
+  expect(causes).toMatchObject(
+    isOpen ? [{ code, severity }, ...others.map((other) => ({ code: other.code }))] : [],
+  );
   await checkAlerts(site, await readFile(file, 'utf8'), code, isOpen ? severity : undefined, promtool);
 }
 

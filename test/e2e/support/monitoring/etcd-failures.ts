@@ -106,12 +106,6 @@ function seenByHosts(
   };
 }
 
-/** The API has only a writer key, whose confirmation releases nothing. */
-const RELEASING_THE_HOLD: NonNullable<FailureRow['followUp']> = {
-  code: 'retention.held',
-  remedy: (site) => site.confirmWithCommand(),
-};
-
 const THREE_MEMBERS = () => ({ etcd: { members: 3 } });
 
 function toTlsVariables({ etcd }: Installation, cert = etcd.clientCertificate!.cert): NodeJS.ProcessEnv {
@@ -245,11 +239,12 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
       await member!.start();
     },
     says: /etcd-kloset recover \S+ --store \S+ --cluster prod --time now/,
-    async remedy(site) {
-      await site.confirmWithApi();
-      await site.call('POST', '/v1/clusters/prod/backups');
-    },
-    followUp: RELEASING_THE_HOLD,
+    remedy: (site) => site.confirmWithApi(),
+    followUps: [
+      { code: 'backup.predates-cluster', remedy: (site) => site.call('POST', '/v1/clusters/prod/backups') },
+      // The API has only a writer key, whose confirmation releases nothing.
+      { code: 'retention.held', remedy: (site) => site.confirmWithCommand() },
+    ],
   },
   {
     title: 'another etcd is backed up under the name',
@@ -259,10 +254,8 @@ export const ETCD_FAILURES: readonly FailureRow[] = [
       await site.etcd.etcdctl(['put', '/other', 'data']);
       await site.command(['backup', ...site.source], 3);
     },
-    async remedy(site) {
-      await site.confirmWithCommand();
-      await site.backUp();
-    },
+    remedy: (site) => site.confirmWithCommand(),
+    followUps: [{ code: 'backup.predates-cluster', remedy: (site) => site.backUp() }],
   },
   {
     title: "a small namespace is deleted under a tenant's prefix, after leases have expired",
