@@ -22,7 +22,7 @@ const SAMPLES: ClusterRequest[] = [
     objectiveSeconds: 5400,
     followSeconds: 10,
     labels: { team: 'a' },
-    requireProof: false,
+    requireProof: true,
     fullEverySeconds: 7200,
     attach: ['pki.yaml'],
     credentialsTag: 'first',

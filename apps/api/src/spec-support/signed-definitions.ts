@@ -14,7 +14,6 @@ export const SIGNED_DEFINITIONS: readonly SignedChange[] = [
       schedule: { cron: '0 0 1 1 *' },
       endpoints: ['https://127.0.0.1:1'],
       store: 'main',
-      requireProof: false,
     },
     text: '{"store":"main","endpoints":["https://127.0.0.1:1"],"onlyEndpoints":false,"schedule":{"cron":"0 0 1 1 *","timeZone":"UTC","jitterSeconds":0,"paused":false},"labels":{},"proof":"all","requireProof":false,"name":"signed"}',
   },

@@ -2264,7 +2264,7 @@ export interface components {
       proof?: 'all' | 'source' | 'none';
       /**
        * @description An unverified backup fails with either value. Only `proof: none` accepts it.
-       * @default true
+       * @default false
        */
       requireProof?: boolean;
       /** @description The backup schedule. */
@@ -2690,7 +2690,7 @@ export interface components {
       proof?: 'all' | 'source' | 'none';
       /**
        * @description An unverified backup fails with either value. Only `proof: none` accepts it.
-       * @default true
+       * @default false
        */
       requireProof?: boolean;
       /** @description The backup schedule. */
@@ -6999,7 +6999,7 @@ export interface components {
       proof?: 'all' | 'source' | 'none';
       /**
        * @description An unverified backup fails with either value. Only `proof: none` accepts it.
-       * @default true
+       * @default false
        */
       requireProof?: boolean;
       /** @description The backup schedule. */

@@ -138,7 +138,8 @@ export const clusterDefinitionSchema = z.strictObject({
     description:
       'Which members verify each snapshot by their hash: all voters, the member that was read, or none, which accepts unverified snapshots.',
   }),
-  requireProof: z.boolean().default(true).meta({
+  // The default must not change: a controller registers a cluster again as long as the API fills in other defaults than its own.
+  requireProof: z.boolean().default(false).meta({
     description: 'An unverified backup fails with either value. Only `proof: none` accepts it.',
   }),
   fullEverySeconds: z

@@ -147,7 +147,7 @@ clusters:
       followSeconds: 60,
       labels: {},
       proof: 'all',
-      requireProof: true,
+      requireProof: false,
       attach: [at('pki')],
       origin: 'configuration',
     });

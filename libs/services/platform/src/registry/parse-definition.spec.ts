@@ -25,7 +25,7 @@ describe('a definition', () => {
       objectiveSeconds: undefined,
       labels: {},
       proof: 'all',
-      requireProof: true,
+      requireProof: false,
       attach: undefined,
       origin: 'store',
     });
@@ -42,7 +42,7 @@ describe('a definition', () => {
       followSeconds: 60,
       labels: { team: 'a' },
       proof: 'source' as const,
-      requireProof: false,
+      requireProof: true,
       attach: ['a/pki.yaml'],
     };
     const parsed = parseDefinition(whole);
