@@ -5,6 +5,8 @@ const MINUTES = Number(process.env['ETCD_KLOSET_SECONDS'] ?? 480) / 60 / 2;
 const HISTORIES = process.env['ETCD_KLOSET_ROUNDS'] ?? '100000';
 /** Shrinking a failure takes about a minute. */
 const TIMEOUT_MS = (MINUTES + 10) * 60_000;
+/** This limit only ends a run that hangs. The seeds below need several minutes of CPU time. */
+const REGRESSION_MINUTES = 15;
 /** Rare combinations that once gave a wrong answer. A change to the generator can turn them into other histories. */
 const REGRESSION_SEEDS = [
   149, 183, 1000391, 2000061, 2000281, 2000472, 2000475, 2002441, 2002493, 2002608, 2002822, 2003015, 2003108,
@@ -24,11 +26,16 @@ describe.each([
   ['locked stores', []],
   ['--unlocked', ['--unlocked']],
 ])('random histories with %s', (_name, storeOptions: string[]) => {
-  it('pass with the seeds that once failed', async () => {
-    expect(await runSimulation([...storeOptions, '--seed', REGRESSION_SEEDS.join(',')])).toContain(
-      `\n${REGRESSION_SEEDS.length} histories, 0 failed`,
-    );
-  });
+  it(
+    'pass with the seeds that once failed',
+    async () => {
+      const options = ['--seed', REGRESSION_SEEDS.join(','), '--minutes', String(REGRESSION_MINUTES)];
+      expect(await runSimulation([...storeOptions, ...options])).toContain(
+        `\n${REGRESSION_SEEDS.length} histories, 0 failed`,
+      );
+    },
+    (REGRESSION_MINUTES + 10) * 60_000,
+  );
 
   it(
     'give only the answers that the rules allow',
