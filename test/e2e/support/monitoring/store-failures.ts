@@ -147,6 +147,7 @@ export const STORE_FAILURES: readonly FailureRow[] = [
   {
     title: 'a corrupt chunk cannot be replicated',
     code: 'copy.failed',
+    severity: 'critical',
     ...WITH_COPY,
     async prepare(site) {
       site.configureStore({ replicateTo: ['offsite'] });
@@ -154,6 +155,7 @@ export const STORE_FAILURES: readonly FailureRow[] = [
       await flipBit(site.listObjects('chunks')[0]!);
     },
     services: ['storage-writer'],
+    says: 'Check and repair the store main',
     async remedy(site) {
       await flipBit(site.listObjects('chunks')[0]!);
       await site.call('POST', '/v1/snapshots/latest/copies/offsite/retry?cluster=prod');

@@ -113,6 +113,9 @@ function buildExpiringLocksFinding(store: string, locks: readonly ExpiringLock[]
   };
 }
 
+/** The advice of these errors has commands for the source, which would get the address of the problem's store, the target. */
+const SOURCE_DAMAGE_CODES = ['object.rotten', 'object.missing', 'object.malformed'];
+
 function* findReplicationProblems({ name, copies = [] }: StoreEvidence): Generator<Finding> {
   for (const { from, late, failed } of copies) {
     if (late.length > 0)
@@ -130,7 +133,9 @@ function* findReplicationProblems({ name, copies = [] }: StoreEvidence): Generat
         subject: `${from}/${cluster}`,
         clusters: [cluster],
         cause: `A snapshot could not be copied from the store ${from} to the store ${name}: ${asSentence(error?.message ?? 'no reason was recorded')}`,
-        remedy: error?.advice ?? 'Check both stores. The copy is retried every hour.',
+        remedy: SOURCE_DAMAGE_CODES.includes(error?.code ?? '')
+          ? `Check and repair the store ${from}, which has the damage. Then retry the copy.`
+          : (error?.advice ?? 'Check both stores. The copy is retried every hour.'),
       };
   }
 }

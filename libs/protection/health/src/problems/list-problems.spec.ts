@@ -595,6 +595,22 @@ it.each([
   expect([health('a').status, health('b').status]).toEqual([status, status]);
 });
 
+it.each(['object.rotten', 'object.missing', 'object.malformed'])(
+  'advises a check of the source, and not of the target, if a copy has failed with %s',
+  (code) => {
+    const error = { code, message: 'It is damaged.', advice: 'Run `etcd-kloset check`.' };
+    derive(1, [cluster('a', 0)], {
+      copies: [{ from: 'other', late: [], failed: [{ cluster: 'a', error }] }],
+    });
+    expect(list!.problems).toMatchObject([
+      {
+        store: 'main',
+        remedy: 'Check and repair the store other, which has the damage. Then retry the copy.',
+      },
+    ]);
+  },
+);
+
 it('reports damage to the only backup as one incident', () => {
   const { latest } = cluster('a', 0).backups!;
   const backups = { latest, restorable: undefined, incomplete: [latest!.id], revoked: [] };
