@@ -1,8 +1,17 @@
 import { putDamageNote, recordForgetting } from '@etcd-kloset/kloset';
 import { listIntactAndRequestedSnapshots } from './resolve-newest-write.ts';
 import { resolveRestorePoint } from './resolve-restore-point.ts';
-import { at, IMPORTED, type SnapshotChanges, toMs } from './spec-support/outlines.ts';
+import {
+  at,
+  IMPORTED,
+  segment,
+  snapshot,
+  type SnapshotChanges,
+  timeline,
+  toMs,
+} from './spec-support/outlines.ts';
 import { StoredCluster, toDigest } from './spec-support/stored-cluster.ts';
+import { measureTimeUncertainty } from './time-uncertainty.ts';
 
 let prod: StoredCluster;
 beforeEach(async () => {
@@ -113,6 +122,13 @@ describe('a time that the change log covers', () => {
       containing('does not show that a follower was watching at @1.001. The cluster was at revision 10'),
     ]);
     expect(await prod.resolve({ second: 50 })).toEqual(['A 10']);
+  });
+
+  it('warns if only a later snapshot of the same revision rules out writes without times', async () => {
+    await prod.backUp('A', 10, 0);
+    await prod.backUp('B', 10, 60);
+    await prod.follow(10, [70, 71], { writeTimes: '', seenAt: toMs(0), upToDateAt: undefined });
+    expect(await prod.resolve({ second: 30 })).toEqual(['A 10', containing('a restore in between')]);
   });
 
   it('says how long before the time the next write can have been made', async () => {
@@ -444,4 +460,9 @@ describe('an imported file', () => {
     expect((await prod.resolve({ second: 20 }))[0]).toBe('moment.none');
     expect((await prod.resolve({ second: 50, name: 'J' }))[0]).toBe('J 5');
   });
+});
+
+it('a snapshot of an earlier revision that is dated after a time does not make that time certain', () => {
+  const stored = timeline([snapshot(10, 0), snapshot(11, 300)], [segment(10, [10, 20])]);
+  expect(measureTimeUncertainty(stored, 12, at(100)).unobservedMs).toBe(80_000);
 });

@@ -77,29 +77,21 @@ async function readHistoryAtTime(
   signal: AbortSignal | undefined,
 ): Promise<HistoryAtTime> {
   const { cluster, summary, isLatest } = namedSnapshot;
-  // If the clocks of a snapshot's host and of the store disagreed, the snapshot certainly precedes the requested time
-  // only if both clocks say so.
-  const isBackupCertainlyBeforeTime = (each: SnapshotSummary): boolean =>
-    each.source === 'cluster' &&
-    each.lastUnambiguousId === undefined &&
-    wasTakenAtOrBefore(each, time) &&
-    Date.parse(each.time) <= +time;
+  const lastEarlierIndex = findLastBackupIndexBefore(allSnapshots, time);
   const historyStartSnapshotIndex = Math.max(
     0,
-    Math.min(
-      allSnapshots.findLastIndex(isBackupCertainlyBeforeTime),
-      isLatest ? Infinity : allSnapshots.findIndex(({ id }) => id === summary.id),
-    ),
+    Math.min(lastEarlierIndex, isLatest ? Infinity : allSnapshots.findIndex(({ id }) => id === summary.id)),
   );
   // A later snapshot may still hold the revision, and only the older change log knows its time.
-  let history = allSnapshots.some(isBackupCertainlyBeforeTime)
-    ? await readRecentHistory(
-        cluster,
-        allSnapshots.slice(historyStartSnapshotIndex),
-        () => Promise.resolve(allSnapshots),
-        signal,
-      )
-    : await readTimelinesAndAllSegments(cluster, allSnapshots, signal, 0);
+  let history =
+    lastEarlierIndex !== -1
+      ? await readRecentHistory(
+          cluster,
+          allSnapshots.slice(historyStartSnapshotIndex),
+          () => Promise.resolve(allSnapshots),
+          signal,
+        )
+      : await readTimelinesAndAllSegments(cluster, allSnapshots, signal, 0);
   let damagedIds = await findKnownDamagedIds(cluster, history.timelines, signal);
   if (damagedIds.size > 0 && historyStartSnapshotIndex > 0) {
     history = await readTimelinesAndAllSegments(cluster, allSnapshots, signal);
@@ -140,23 +132,23 @@ export async function resolveRestorePointAtTime(
     if (!allowsUncertainty) throw refusal;
     return { ...point, warnings: [`${refusal.message}. Revision ${point.revision!} is used`] };
   };
-  if (lastStateBeforeTime?.base !== undefined && lastStateBeforeTime.state.isContinued)
-    return requireCertain(
-      toCandidate(
-        history,
-        damagedIds,
-        lastStateBeforeTime,
-        time,
-        findUnwatchedWarning(lastStateBeforeTime.state, time),
-      ),
-    );
+  if (lastStateBeforeTime?.base !== undefined && lastStateBeforeTime.state.isContinued) {
+    const { timeline, state } = lastStateBeforeTime;
+    // If etcd had the same revision after the time, writes without exact times came later, unless a restore has undone them.
+    const isSeenAgain = measureTimeUncertainty(timeline, state.revision, time).unobservedMs === 0;
+    const warning = findUnwatchedWarning(isSeenAgain ? { ...state, uncertainUpTo: undefined } : state, time);
+    return requireCertain(toCandidate(history, damagedIds, lastStateBeforeTime, time, warning));
+  }
 
+  // A snapshot that was taken before a backup that precedes the time is not after it, even if a wrong clock has dated it so.
   const snapshotsAfterTime = isLatest
-    ? allSnapshots.filter(
-        (each) =>
-          !wasTakenAtOrBefore(each, time) &&
-          (each.source === 'cluster' || each.lastUnambiguousId === undefined),
-      )
+    ? allSnapshots
+        .slice(findLastBackupIndexBefore(allSnapshots, time) + 1)
+        .filter(
+          (each) =>
+            !wasTakenAtOrBefore(each, time) &&
+            (each.source === 'cluster' || each.lastUnambiguousId === undefined),
+        )
     : Date.parse(summary.time) >= +time
       ? [summary]
       : [];
@@ -204,6 +196,22 @@ export async function resolveRestorePointAtTime(
 
 function wasTakenAtOrBefore(snapshot: SnapshotSummary, time: Date): boolean {
   return getObservationTimeMs(snapshot) <= time.getTime();
+}
+
+/**
+ * If the clocks of a snapshot's host and of the store disagreed, the snapshot certainly precedes a time only if both clocks say so.
+ *
+ * @param snapshots in the order in which they were taken
+ * @returns -1 if no backup of the running cluster certainly precedes the time
+ */
+function findLastBackupIndexBefore(snapshots: readonly SnapshotSummary[], time: Date): number {
+  return snapshots.findLastIndex(
+    (each) =>
+      each.source === 'cluster' &&
+      each.lastUnambiguousId === undefined &&
+      wasTakenAtOrBefore(each, time) &&
+      Date.parse(each.time) <= +time,
+  );
 }
 
 /** Finds the timeline on which the cluster was last seen before a time, and its state then. */
@@ -358,6 +366,7 @@ function toCandidate(
     .filter((each) => !isImportedFileTimeline(each))
     .flatMap(({ snapshots }) => snapshots)
     .filter((each) => !wasTakenAtOrBefore(each, time) && !damagedIds.has(each.id))
+    .filter((each) => getLastRevision(each) >= revision || !timeline.snapshots.includes(each))
     .sort((a, b) => getObservationTimeMs(a) - getObservationTimeMs(b))[0];
   const later =
     laterBase === undefined

@@ -111,6 +111,16 @@ describe('a time without a change log', () => {
     ]);
   });
 
+  it('does not use the renewals of an earlier snapshot that a wrong clock has dated after it', async () => {
+    await backUp();
+    await prod.backUp('C', 25, 60);
+    expect(await prod.resolve({ second: 90 })).toEqual([
+      'moment.none',
+      'no snapshot or change was stored since @90',
+      containing('The last snapshot before that time is C'),
+    ]);
+  });
+
   it('uses the renewals of a snapshot that may be from another cluster only if that is named', async () => {
     await backUp({ lastUnambiguousId: await prod.backUp('A', 50, 25), etcd: { clusterId: 'c2' } });
     expect((await prod.resolve({ second: 41 }))[2]).toContain('Revision 50 of snapshot A');

@@ -1,6 +1,8 @@
 /* Works out how long before a requested time the cluster may have left the revision that the time resolves to. */
 import {
   decodeWriteTimes,
+  getLastRevision,
+  getObservationTimeMs,
   recordsEtcdHistory,
   type SegmentOutline,
   type Timeline,
@@ -25,8 +27,13 @@ type Evidence = readonly [atMs: number, delayMs: number];
 export function measureTimeUncertainty(timeline: Timeline, revision: number, time: Date): TimeUncertainty {
   const segments = timeline.segments.filter(recordsEtcdHistory);
   const evidence = [
+    // A snapshot of an earlier revision that is dated after the time has a wrong time, or is from a member that was behind.
     ...timeline.snapshots
-      .filter((each) => each.revision <= revision)
+      .filter(
+        (each) =>
+          getLastRevision(each) === revision ||
+          (each.revision < revision && getObservationTimeMs(each) <= +time),
+      )
       .map(({ time: takenAt, clockOffsetMs = 0 }): Evidence => [
         Date.parse(takenAt) + Math.min(0, clockOffsetMs),
         0,
