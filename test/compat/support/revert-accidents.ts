@@ -116,7 +116,7 @@ const ACCIDENTS: readonly Incident[] = [
       expect(stdout).toContain('that deletes everything that it owns, including its 1 pod, at once');
       expect(stdout).toMatch(/^-.* name: guests$/m);
       expect(stdout).toMatch(/^- +value: hidden value 1$/m);
-      expect(stdout).toMatch(/^\+ +password: "?masked:/m);
+      expect(stdout).toMatch(/^- +password: hidden value 1\n\+ +password: hidden value 2$/m);
       for (const secret of ['hunter2', btoa('old'), btoa('new')]) expect(stdout).not.toContain(secret);
       await revert(0);
     },
