@@ -83,7 +83,9 @@ const DAYS: readonly Day[] = [
   {
     async work() {
       await keys.run(['api', 'chunk-worker']);
+      const reconnectedAt = site.clock.now();
       await reconnect('north');
+      await awaitRepetition('north', reconnectedAt);
     },
     messages: [RECOVERED],
   },
@@ -108,12 +110,7 @@ const DAYS: readonly Day[] = [
       const reconnectedAt = site.clock.now();
       await reconnect('south');
       await clusterFailures.start();
-      await site.until('the repetition of the backup', async () => {
-        const { status } = await site.call<components['schemas']['Cluster']>('GET', '/v1/clusters/south');
-        if (Date.parse(status.newestProven!.time) >= reconnectedAt) return true;
-        await passMinute();
-        return false;
-      });
+      await awaitRepetition('south', reconnectedAt);
     },
     messages: [RECOVERED],
   },
@@ -153,6 +150,19 @@ async function passMinute(): Promise<void> {
   await site.awaitRound();
   await site.jump(MINUTE_MS);
   await wakeScheduler();
+}
+
+/**
+ * Waits until the repetition of a failed backup has succeeded. The jump to midnight would otherwise start it while the
+ * API's clock is still a day behind, so that its snapshot would seem to be dated in the future.
+ */
+async function awaitRepetition(name: string, sinceMs: number): Promise<void> {
+  await site.until('the repetition of the backup', async () => {
+    const { status } = await site.call<components['schemas']['Cluster']>('GET', `/v1/clusters/${name}`);
+    if (Date.parse(status.newestProven!.time) >= sinceMs) return true;
+    await passMinute();
+    return false;
+  });
 }
 
 async function passOutages(disruption: Disruption): Promise<void> {
