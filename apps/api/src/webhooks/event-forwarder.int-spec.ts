@@ -1,6 +1,13 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { connectRedis, emitEvent, keys, type RedisHandle, RoutePositions } from '@etcd-kloset/jobs/internal';
+import {
+  compareStreamIds,
+  connectRedis,
+  emitEvent,
+  keys,
+  type RedisHandle,
+  RoutePositions,
+} from '@etcd-kloset/jobs/internal';
 import { type ConfigurationInput } from '@etcd-kloset/platform';
 import { describeWith, RedisServer, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
 import { pollUntil } from '@etcd-kloset/timing';
@@ -113,6 +120,26 @@ await describeWith(requireRedis(), 'the forwarding of events', (program) => {
     expect(await listReportedCauses()).toEqual([]);
     await redis.client.flushall();
     await expectJobs('team', await emit('emptied'));
+  });
+
+  it('forwards events again if Redis has lost their jobs in a power failure, but has kept the events', async () => {
+    await start({ webhooks: [defineQueue('team')] });
+    const ids = await emit('lost');
+    await expectJobs('team', ids);
+    const { client, prefix } = redis;
+    const key = keys.routePositions(prefix);
+    const [last] = await client.xrevrange(keys.events(prefix), '+', '-', 'COUNT', 1);
+    const readPosition = async (): Promise<[string, string]> => Object.entries(await client.hgetall(key))[0]!;
+    await pollUntil(async () => compareStreamIds((await readPosition())[1].split(' ')[0]!, last![0]) >= 0);
+    const [routeId, position] = await readPosition();
+    const jobKeys = [...(await client.keys('*webhooks.team*')), ...(await client.keys('bull:team:*'))];
+    await client
+      .multi()
+      .del(jobKeys)
+      .hset(key, routeId, position.replace(/^\S+/, '0-0'))
+      .client('KILL', 'TYPE', 'NORMAL')
+      .exec();
+    await expectJobs('team', ids);
   });
 
   it("reports the teams' queues after Redis has lost its data, but no webhook that was delivering", async () => {

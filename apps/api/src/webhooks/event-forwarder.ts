@@ -105,7 +105,10 @@ async function forwardWithCurrentConfiguration(
   }
 }
 
-/** Forwards for the routes that this replica owns. It returns when their owners or their stored positions have changed. */
+/**
+ * Forwards for the routes that this replica owns. It returns when their owners or their stored positions have changed, or
+ * when the connection to Redis was lost.
+ */
 async function forwardOwnedRoutes(
   context: ForwarderContext,
   routes: Routes,
@@ -116,6 +119,7 @@ async function forwardOwnedRoutes(
   const positions = await unlessAborted(storedPositions.saveAndClaim(new Map()), signal);
   const [from] = [...positions.values()].sort(compareStreamIds);
   if (from === undefined) return;
+  const socket = redis.client.stream;
   const listRoutesBefore = (id: string): RouteId[] =>
     [...positions].flatMap(([routeId, position]) => (compareStreamIds(position, id) < 0 ? routeId : []));
   const gaps: EventGap[] = [];
@@ -140,6 +144,8 @@ async function forwardOwnedRoutes(
       await unlessAborted(forwardEntry(context, entry, webhooks), signal);
       for (const routeId of routeIds) positions.set(routeId, entry.id);
     }
+    // A power failure or a failover can lose the newest jobs and keep their events, so only the stored positions count.
+    if (socket.destroyed) return;
     const saved = await unlessAborted(storedPositions.saveAndClaim(positions), signal);
     if (saved.size !== positions.size || [...saved].some(([routeId, id]) => positions.get(routeId) !== id))
       return;
