@@ -2,6 +2,7 @@
 import { rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { EtcdCluster, ROOT, TcpProxy } from '@etcd-kloset/testing';
+import { DAY_MS } from '@etcd-kloset/timing';
 import { type Installation, MINUTE_MS } from '../../e2e/support/monitoring/installation.ts';
 import { type ServiceKeys } from '../../e2e/support/monitoring/service-keys.ts';
 
@@ -91,6 +92,8 @@ export class ClusterFailures {
       endpoints: this.#emptiedEtcd.endpoints,
       schedule: undefined,
       followSeconds: 5,
+      // Its only snapshot would miss the default RPO.
+      objectiveSeconds: (7 * DAY_MS) / 1000,
     });
     for (const name of ClusterFailures.FAILING) {
       const request = () => site.call('POST', `/v1/clusters/${name}/backups`).then(Boolean, () => false);
@@ -121,7 +124,8 @@ export class ClusterFailures {
       this.#links.silent.endNetworkInterruption(),
       writeFile(this.#attachment, 'content'),
       this.#changePassword(WRONG_PASSWORD, ROOT.password),
-      this.#site.writeBackDeletedKeys('/settings/', 'emptied', this.#emptiedEtcd),
+      // The backup of a write-back would have the new key, which the API lacks during the rotation.
+      this.#putSettings().then(() => this.#site.confirmWithApi('emptied')),
     ]);
   }
 

@@ -229,14 +229,13 @@ export class Installation {
     await this.call('POST', `/v1/clusters/${cluster}/confirmations`, { incidents });
   }
 
-  /** Undoes a cluster's open mass deletion with the command that its alert prints. */
-  async writeBackDeletedKeys(prefix: string, cluster = 'prod', { endpoints } = this.etcd): Promise<void> {
-    const { restorePoint } = (await this.listProblems()).find(
-      ({ code, clusters }) => code === 'etcd.mass-deletion' && clusters.includes(cluster),
-    )!;
+  /** Undoes the open mass deletion of `prod` with the command that its alert prints. */
+  async writeBackDeletedKeys(prefix: string): Promise<void> {
+    const { restorePoint } = (await this.listProblems()).find(({ code }) => code === 'etcd.mass-deletion')!;
     await this.command([
       ...['write-back', 'latest', prefix, '--revision', `${restorePoint!.revision!}`],
-      ...['--cluster', cluster, '--endpoints', endpoints.join(), '--yes'],
+      ...this.source,
+      '--yes',
     ]);
   }
 
