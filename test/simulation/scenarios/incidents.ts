@@ -42,6 +42,11 @@ export const INCIDENTS: Readonly<Record<string, Scenario>> = {
     await script.write(3);
     await script.backUp();
     await script.apply(rollBack(3), { type: 'resume followers' }, { type: 'wait', seconds: 60 });
+    // Readers separate the two histories by themselves, so no restore shows whether the follower has noticed the rollback.
+    script.expect(
+      [...script.world.inventory.pieces.values()].some(({ kind, era }) => kind === 'snapshot' && era === 1),
+      'the follower takes no snapshot after the rollback',
+    );
     await script.expectRestorable('the state after the rollback', [
       { question: {}, state: script.world.etcd.disk.state, createdAtMs: scheduler.now },
     ]);
