@@ -34,6 +34,8 @@ interface Expectation {
   readonly mustAnswer: boolean;
   /** The store may not show when the next write was made, so the product may refuse the time and offer the earlier state. */
   readonly mayBeUncertain?: boolean;
+  /** The store may not show that the revision belongs to the current timeline, so the product may ask for a snapshot's name. */
+  readonly mayBeAmbiguous?: boolean;
   /** An earlier state is wrong even with a warning. */
   readonly isTooEarly?: boolean;
 }
@@ -95,6 +97,7 @@ export function* judgeAnswer(
     else if (
       expected.mustAnswer &&
       !(expected.mayBeUncertain === true && answer.code === 'moment.doubtful') &&
+      !(expected.mayBeAmbiguous === true && answer.code === 'moment.ambiguous') &&
       !isExcused(facts, answer, kind)
     )
       yield `${kind} refuses an intact restore point`;
@@ -247,12 +250,24 @@ function expect(facts: StoreFacts, { time, revision }: Question): Expectation {
         newest !== undefined &&
         !(facts.hasForeignOwner && pieces.some(({ kind, isForeign }) => kind === 'snapshot' && isForeign)) &&
         [...facts.restorableStates(newest.era)].some((state) => state.revision === revision),
+      mayBeAmbiguous: newest !== undefined && isOnlyBeforeLateSegment(pieces, newest.era, revision),
     };
   return {
     isRight: (state) => tips.includes(state),
     isEarlier,
     mustAnswer: newestRestorable !== undefined && newestRestorable === newest!.state,
   };
+}
+
+/** Whether all intact pieces of an era that hold a revision were stored before a segment of an earlier era. See ../README.md. */
+function isOnlyBeforeLateSegment(pieces: StoreFacts['pieces'], era: number, revision: number): boolean {
+  const holders = pieces.filter(
+    (piece) =>
+      piece.era === era && piece.isIntact && piece.states.some((state) => state.revision === revision),
+  );
+  return pieces.some(
+    (late) => late.kind === 'segment' && late.era < era && holders.every(({ id }) => id < late.id),
+  );
 }
 
 function isNewerFile(file: StoreFacts['pieces'][number], newest: StoreFacts['pieces'][number]): boolean {
