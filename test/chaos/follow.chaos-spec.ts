@@ -210,11 +210,13 @@ await describeWith(
       const missing = held.slice(1).map(({ from }, at) => ({ after: held[at]!.to, before: from }));
       const reported = await gaps();
       for (const { after, before } of missing) {
-        expect({ after, before, reported }).toEqual({
-          after,
-          before,
-          reported: expect.arrayContaining([expect.objectContaining({ after })]) as unknown,
+        // A paused follower can store its last revisions after its successor has reported the gap, which shortens that gap.
+        const base = summaries.findLast(({ revision }) => revision <= after)!.revision;
+        const report = reported.find((gap) => base <= gap.after && gap.after <= after);
+        expect({ base, after, before, reported, report }).toMatchObject({
+          report: expect.anything() as unknown,
         });
+        say(`the gap after ${after} was reported after ${report!.after}`);
       }
       return missing;
     }
