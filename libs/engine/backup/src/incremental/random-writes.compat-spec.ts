@@ -41,14 +41,15 @@ for (const version of ETCD_VERSIONS) {
       await rm(folder, { recursive: true });
     });
 
-    const backUp = (warnings: string[]): Promise<SnapshotSummary> =>
+    const backUp = (messages: string[]): Promise<SnapshotSummary> =>
       backupCluster({
         store: test.cluster.store,
         ring: test.ring,
         cluster: 'prod',
         connection: { endpoints: cluster.endpoints },
         fullEveryMs: 86_400_000,
-        warn: (sentence) => warnings.push(sentence),
+        warn: (sentence) => messages.push(sentence),
+        note: (sentence) => messages.push(sentence),
       });
 
     it('count the same keys as a full snapshot, and tell those with a lease apart', async () => {
@@ -69,10 +70,10 @@ for (const version of ETCD_VERSIONS) {
         const below = (most: number): number => Math.floor(chance() * most);
         const writes = new RandomWrites(client, { random: chance, transactionShare: transactions });
         await writes.write(500);
-        const warnings: string[] = [];
+        const messages: string[] = [];
         const made: SnapshotSummary[] = [];
         for (let round = 0; round < ROUNDS; round++) {
-          const summary = await backUp(warnings);
+          const summary = await backUp(messages);
           expect(summary.proof).toBe('proven');
           made.push(summary);
           await expectRestored(tools, test, folder, summary, client);
@@ -85,7 +86,7 @@ for (const version of ETCD_VERSIONS) {
         }
         const isLight = made.filter(({ basis }) => basis?.full !== undefined);
         // A full snapshot is taken when the order within a compacted transaction is unknown.
-        const whole = warnings.filter((each) => each.startsWith('taking a full snapshot'));
+        const whole = messages.filter((each) => /^taking a full snapshot.*transaction/.test(each));
         expect([isLight.length + whole.length, isLight.length >= light]).toEqual([ROUNDS - 1, true]);
         const { problems } = await checkStore(test.cluster.store, { ring: test.ring, readData: true });
         expect(problems).toEqual([]);
