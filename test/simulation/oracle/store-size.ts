@@ -10,6 +10,8 @@ const MAX_LOCK_DAYS = LOCK_DAYS + 9;
 /** The backups. Their number varies by a few with the days of the week and of the month. */
 const BACKUP_KINDS = ['snapshots', 'chunks', 'tables', 'forgotten', 'followed'];
 const MAX_BACKUP_GROWTH = 1.1;
+/** Each of the two older monthly snapshots can be incremental, and then needs the tables of up to six earlier days. */
+const MAX_INHERITED_TABLES = 2 * 6;
 
 /** These objects take longer than the backups to reach their limits. */
 const LIMITS: Readonly<Record<string, number>> = {
@@ -45,7 +47,8 @@ export function findGrowth(
 ): string[] {
   return [...current].flatMap(([kind, count]) => {
     const limit = BACKUP_KINDS.includes(kind)
-      ? Math.ceil(MAX_BACKUP_GROWTH * (settled.get(kind) ?? 0))
+      ? Math.ceil(MAX_BACKUP_GROWTH * (settled.get(kind) ?? 0)) +
+        (kind === 'tables' ? MAX_INHERITED_TABLES : 0)
       : (LIMITS[kind] ?? afterLastDecision.get(kind) ?? 0);
     return count > limit ? `${count} ${kind} instead of at most ${limit}` : [];
   });
