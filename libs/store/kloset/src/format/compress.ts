@@ -1,4 +1,5 @@
 import { promisify } from 'node:util';
+import { isMarkedAsUntransferable } from 'node:worker_threads';
 import { constants, zstdCompressSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
 
 /** The smallest output buffer for zlib. A buffer that holds the whole output avoids a concatenation. */
@@ -111,13 +112,15 @@ export function splitUncompressedBytesFromFrame(
   };
 }
 
-/** Buffers up to this size may come from Node's shared pool and must not be detached. */
-const POOL_BYTES = 64 * 1024;
+/** Buffers up to this size are left to the garbage collector. */
+const SMALL_BYTES = 64 * 1024;
 
 /**
  * Frees the memory of a large buffer immediately. No view of the buffer may be used afterwards. The garbage
  * collector would free it much later, because it sees only a small object.
  */
 export function releaseBuffer({ buffer }: Uint8Array): void {
-  if (buffer instanceof ArrayBuffer && buffer.byteLength > POOL_BYTES) buffer.transfer(0);
+  // Node marks its shared pool, which must not be detached.
+  if (buffer instanceof ArrayBuffer && buffer.byteLength > SMALL_BYTES && !isMarkedAsUntransferable(buffer))
+    buffer.transfer(0);
 }
