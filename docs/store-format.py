@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """An independent reader for etcd-kloset stores, based only on reference/store-format.md.
 
-    pip install cryptography backports.zstd        # backports.zstd only before Python 3.14
+    pip install cryptography                                      with Python 3.15 or later
     python3 store-format.py FOLDER --passphrase-file F            lists and verifies every snapshot
     python3 store-format.py FOLDER --identity-file F SNAPSHOT --output snapshot.db
     python3 store-format.py FOLDER --identity-file F SNAPSHOT --keys keys.jsonl
@@ -22,6 +22,7 @@ import os
 import pathlib
 import struct
 import sys
+from compression import zstd
 from functools import cache
 
 from cryptography.exceptions import InvalidTag
@@ -29,11 +30,6 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.asymmetric.mlkem import MLKEM768PrivateKey
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey, X25519PublicKey
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM, ChaCha20Poly1305
-
-try:
-    from compression import zstd
-except ImportError:
-    from backports import zstd
 
 
 class Damaged(Exception):

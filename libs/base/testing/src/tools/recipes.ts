@@ -138,7 +138,7 @@ async function createGoRecipe({
 }
 
 /** The oldest Python that the pinned packages support. */
-const MIN_PYTHON = { major: 3, minor: 11 };
+const MIN_PYTHON = { major: 3, minor: 15 };
 
 /** Installs hash-pinned wheels into a private virtual environment. No package runs build code. */
 async function createPipRecipe({

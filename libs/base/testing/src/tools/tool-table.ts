@@ -195,7 +195,7 @@ export const TOOLS = {
         modules: {},
       },
     ],
-    howToGetIt: 'Install Python 3.11 or later with its module venv (Debian: apt-get install python3-venv).',
+    howToGetIt: 'Install Python 3.15 or later with its module venv.',
   },
   // The controllers that issue a certificate for an Ingress, and overwrite its Secret.
   'cert-manager': {
@@ -221,7 +221,7 @@ export const TOOLS = {
         modules: { schemathesis: 'schemathesis.cli' },
       },
     ],
-    howToGetIt: 'Install Python 3.11 or later with its module venv (Debian: apt-get install python3-venv).',
+    howToGetIt: 'Install Python 3.15 or later with its module venv.',
   },
   sshd: {
     programs: ['sshd'],
@@ -282,7 +282,7 @@ export const TOOLS = {
         modules: { moto_server: 'moto.server' },
       },
     ],
-    howToGetIt: 'Install Python 3.11 or later with its module venv (Debian: apt-get install python3-venv).',
+    howToGetIt: 'Install Python 3.15 or later with its module venv.',
   },
   // With bullmq and openapi-python-client.
   'python-clients': {
@@ -294,7 +294,7 @@ export const TOOLS = {
         modules: {},
       },
     ],
-    howToGetIt: 'Install Python 3.11 or later with its module venv (Debian: apt-get install python3-venv).',
+    howToGetIt: 'Install Python 3.15 or later with its module venv.',
   },
   // With the packages that docs/store-format.py needs.
   'store-format': {
@@ -306,7 +306,7 @@ export const TOOLS = {
         modules: {},
       },
     ],
-    howToGetIt: 'Install Python 3.11 or later with its module venv (Debian: apt-get install python3-venv).',
+    howToGetIt: 'Install Python 3.15 or later with its module venv.',
   },
   minio: {
     programs: ['minio'],
@@ -396,7 +396,7 @@ export const TOOLS = {
         sha256: 'aca60ab72ae4d67adc6b8fe7fca5e08d16a6bb5e4a4f2ebb54050e3f5503fd2b',
       },
     ],
-    howToGetIt: 'Install Maven and Java 17 or later (Debian: apt-get install maven).',
+    howToGetIt: 'Install Maven 3.10 and Java 25 or later.',
   },
   // A browser, for the console.
   chromium: {
