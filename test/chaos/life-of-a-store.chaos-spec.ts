@@ -13,7 +13,7 @@ import {
 } from '@etcd-kloset/kloset';
 import { openStorage } from '@etcd-kloset/storage';
 import { describeWith, EtcdCluster, requireEtcd, requireMinio, run, MinioServer } from '@etcd-kloset/testing';
-import { buildEarlierRelease, PREVIOUS_RELEASE } from '../compat/support/earlier-release.ts';
+import { buildEarlierRelease, EARLIER_NODE, PREVIOUS_RELEASE } from '../compat/support/earlier-release.ts';
 import { runCommand } from '../e2e/support/command.ts';
 import { createSeededRandom } from '../e2e/support/random.ts';
 
@@ -73,8 +73,12 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
     await rm(programs, { recursive: true, force: true });
   });
 
-  function start(words: readonly string[], onLine: (line: string) => void): ChildProcess {
-    const child = spawn(process.execPath, words, {
+  function start(
+    words: readonly string[],
+    onLine: (line: string) => void,
+    node = process.execPath,
+  ): ChildProcess {
+    const child = spawn(node, words, {
       env: { PATH: process.env['PATH'], HOME: folder, XDG_STATE_HOME: path.join(folder, 'state'), ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
@@ -120,9 +124,10 @@ await describeWith(requireEtcd('3.5'), 'concurrent backups, copies, forget, prun
       ],
       ...['--endpoints', etcd.endpoints[0]!, '--json'],
     ];
-    const child = start(words, (line) => {
+    const acknowledge = (line: string): void => {
       acknowledged[0].add((JSON.parse(line) as { snapshot: string }).snapshot);
-    });
+    };
+    const child = start(words, acknowledge, EARLIER_NODE);
     const late = setTimeout(() => child.kill('SIGKILL'), BACKUP_MS);
     await new Promise((resolve) => child.once('close', resolve));
     clearTimeout(late);

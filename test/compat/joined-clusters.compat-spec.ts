@@ -16,7 +16,7 @@ import { openAsOwner } from '../e2e/support/open-as-owner.ts';
 import { backupThroughApi, callApi, clientOf } from '../e2e/support/services/api-calls.ts';
 import { storeArguments } from '../e2e/support/services/test-store.ts';
 import { TestSystem } from '../e2e/support/services/test-system.ts';
-import { buildEarlierRelease, PREVIOUS_RELEASE } from './support/earlier-release.ts';
+import { buildEarlierRelease, EARLIER_NODE, PREVIOUS_RELEASE } from './support/earlier-release.ts';
 
 const CLUSTERS = ['direct', 'forwarded', 'by-hand'];
 const STORES = ['main', 'offsite'];
@@ -53,7 +53,7 @@ suite('clusters that release 0.7.0 has joined or port-forwarded', () => {
   }
 
   const runOldProgram = (...words: string[]): ReturnType<typeof run> =>
-    run(process.execPath, [path.join(release!, 'apps/cli/src/main.ts'), ...words], {
+    run(EARLIER_NODE, [path.join(release!, 'apps/cli/src/main.ts'), ...words], {
       env: { ...process.env, ETCD_KLOSET_API_KEY: directKey.token, XDG_STATE_HOME: at('state') },
     });
   const runOldJob = (): ReturnType<typeof run> =>

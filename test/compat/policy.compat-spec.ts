@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { EtcdCluster, MinioServer, needs, requireMinio, run, temporaryFolder } from '@etcd-kloset/testing';
 import { runCommand, runJson } from '../e2e/support/command.ts';
-import { buildEarlierRelease, RELEASE_0_4 } from './support/earlier-release.ts';
+import { buildEarlierRelease, EARLIER_NODE, RELEASE_0_4 } from './support/earlier-release.ts';
 
 const release = await buildEarlierRelease(RELEASE_0_4);
 const suite = needs({ description: 'the full Git history', isMet: release !== undefined }).describe;
@@ -19,7 +19,7 @@ for (const kind of ['folder', 'locked bucket'])
 
     const command = (...words: string[]) => runCommand(words, env);
     const older = (...words: string[]) =>
-      run(process.execPath, [path.join(release!, 'apps/cli/src/main.ts'), ...words], {
+      run(EARLIER_NODE, [path.join(release!, 'apps/cli/src/main.ts'), ...words], {
         env: { ...process.env, ...env },
       });
     const backUp = async (etcd: EtcdCluster, ...words: string[]): Promise<string> =>

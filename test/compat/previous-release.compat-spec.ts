@@ -7,6 +7,7 @@ import { runCommand, runJson } from '../e2e/support/command.ts';
 import { eventually } from '../e2e/support/eventually.ts';
 import {
   buildEarlierRelease,
+  EARLIER_NODE,
   PREVIOUS_RELEASE,
   RELEASE_0_4,
   RELEASE_0_5,
@@ -36,7 +37,7 @@ suite('a store that an earlier release has created', () => {
 
   async function previous<Answer>(...words: string[]): Promise<Answer> {
     const options = { env: { ...process.env, ...env } };
-    return JSON.parse((await run(process.execPath, [program, ...words, '--json'], options)).stdout) as Answer;
+    return JSON.parse((await run(EARLIER_NODE, [program, ...words, '--json'], options)).stdout) as Answer;
   }
   const current = <Answer>(...words: string[]): Promise<Answer> => runJson<Answer>(words, env);
   const maintenanceKey = (): string => `--key-file=${path.join(folder, 'maintenance.key')}`;
@@ -53,7 +54,7 @@ suite('a store that an earlier release has created', () => {
   /** Stores a write with the follower of the earlier release, and returns its revision. */
   async function followWrite(marker: string): Promise<number> {
     const revision = Number(await client.put('/marker', marker));
-    const follower = spawn(process.execPath, [program, 'follow', '--interval', '1s'], {
+    const follower = spawn(EARLIER_NODE, [program, 'follow', '--interval', '1s'], {
       env: { ...process.env, ...env },
       stdio: 'ignore',
     });

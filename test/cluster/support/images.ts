@@ -41,9 +41,10 @@ export function buildProductImage(
   hosts: Hosts,
   name = PRODUCT_IMAGE,
   repository = inRepository(),
+  node = process.execPath,
 ): Promise<string> {
   return packImage(hosts, name, async (root, work) => {
-    await addProgram(root, process.execPath, 'node');
+    await addProgram(root, node, 'node');
     const builder = new StageBuilder(work, {
       build: linkRepository(work, repository),
       modules: await installModules(),

@@ -2,7 +2,7 @@
 import { readFileSync, renameSync } from 'node:fs';
 import path from 'node:path';
 import { run } from '@etcd-kloset/testing';
-import { buildEarlierRelease, PREVIOUS_RELEASE } from '../../compat/support/earlier-release.ts';
+import { buildEarlierRelease, EARLIER_NODE, PREVIOUS_RELEASE } from '../../compat/support/earlier-release.ts';
 import { inRepository } from '../../shipping/support/repository.ts';
 import { type Hosts } from './hosts.ts';
 import { buildProductImage } from './images.ts';
@@ -29,9 +29,9 @@ export class PreviousRelease {
   static async build({ share }: Hosts): Promise<PreviousRelease> {
     const cwd = await buildEarlierRelease(PREVIOUS_RELEASE);
     if (cwd === undefined) throw new Error('The upgrade tests need the full Git history.');
-    await run(process.execPath, ['apps/cli/build.ts'], { cwd });
+    await run(EARLIER_NODE, ['apps/cli/build.ts'], { cwd });
     const options = ['--unpacked', '--cache', inRepository('.cache/bundle'), '--output', `${share}/previous`];
-    await run(process.execPath, ['apps/cli/bundle.ts', ...options, process.arch], { cwd });
+    await run(EARLIER_NODE, ['apps/cli/bundle.ts', ...options, process.arch], { cwd });
     return new PreviousRelease(cwd);
   }
 
@@ -42,7 +42,12 @@ export class PreviousRelease {
 
   /** @returns the archive of the image `registry.example.net/etcd-kloset` */
   buildImage(hosts: Hosts): Promise<string> {
-    return buildProductImage(hosts, `registry.example.net/etcd-kloset:${this.version}`, this.#folder);
+    return buildProductImage(
+      hosts,
+      `registry.example.net/etcd-kloset:${this.version}`,
+      this.#folder,
+      EARLIER_NODE,
+    );
   }
 
   /** Gives a prepared workstation that release's files and program, until {@link SWITCH_TO_NEW_RELEASE}. */

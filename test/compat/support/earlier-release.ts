@@ -10,6 +10,11 @@ export const RELEASE_0_6 = '7bd2d01ff';
 export const RELEASE_0_5 = '3a99fa94f';
 export const RELEASE_0_4 = 'b50e8edfe';
 
+/** All these releases have pinned this version of Node, and they fail on Node 26. */
+const NODE_PACKAGE = `node-linux-${process.arch}@24.21.0`;
+/** The program that runs an earlier release, once {@link buildEarlierRelease} has returned. */
+export const EARLIER_NODE = path.join(ROOT, '.cache/releases/node');
+
 /**
  * Builds the services of an earlier commit with that commit's build scripts and the currently installed
  * packages.
@@ -30,10 +35,18 @@ export async function buildEarlierRelease(commit: string): Promise<string | unde
   mkdirSync(making, { recursive: true });
   await run('/bin/sh', ['-c', `git archive ${commit} | tar -x -C "$0"`, making], { cwd: ROOT });
   linkPackages(making);
-  await run(process.execPath, ['tools/build-services.ts'], { cwd: making });
+  if (!existsSync(EARLIER_NODE)) await downloadNode(making);
+  await run(EARLIER_NODE, ['tools/build-services.ts'], { cwd: making });
   if (existsSync(folder)) rmSync(making, { recursive: true });
   else renameSync(making, folder);
   return folder;
+}
+
+async function downloadNode(cwd: string): Promise<void> {
+  const tarball = (await run('npm', ['pack', '--silent', NODE_PACKAGE], { cwd })).stdout.trim();
+  await run('tar', ['-xzf', tarball, '--strip-components=2', 'package/bin/node'], { cwd });
+  renameSync(path.join(cwd, 'node'), EARLIER_NODE);
+  rmSync(path.join(cwd, tarball));
 }
 
 /** Links third-party packages from the current installation, and workspace packages from the old release. */

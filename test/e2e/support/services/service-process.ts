@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { type ServiceName } from '@etcd-kloset/platform';
 import { type Reaper, startReaper } from '@etcd-kloset/testing';
+import { EARLIER_NODE } from '../../../compat/support/earlier-release.ts';
 import { readCpuSeconds, readMemory } from '../process-usage.ts';
 
 /** The controller does not share Redis and stores with the services, but is started in the same way. */
@@ -45,10 +46,11 @@ export class ServiceProcess {
     return started;
   }
 
-  constructor(service: ProgramName, { configFile, env = {}, release = '.', launcher = [] }: ServiceOptions) {
+  constructor(service: ProgramName, { configFile, env = {}, release, launcher = [] }: ServiceOptions) {
     this.service = service;
-    const main = path.resolve(release, `apps/${service}/dist/main.js`);
-    const [program, ...args] = [...launcher, process.execPath, main, '--config', configFile];
+    const main = path.resolve(release ?? '.', `apps/${service}/dist/main.js`);
+    const node = release === undefined ? process.execPath : EARLIER_NODE;
+    const [program, ...args] = [...launcher, node, main, '--config', configFile];
     this.#child = spawn(program, args, {
       env: { ...process.env, ETCD_KLOSET_OPS_PORT: '0', ETCD_KLOSET_LOG_LEVEL: 'debug', ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
