@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assertObjectName, assertPrefix } from './object-name.ts';
 
 const letters = Array.from('abcxyz0189');
@@ -20,8 +20,8 @@ const code = (run: () => void): unknown => {
 };
 
 describe('assertObjectName', () => {
-  it('accepts lower-case segments as names, and with a trailing slash as prefixes', () => {
-    fc.assert(
+  it('accepts lower-case segments as names, and with a trailing slash as prefixes', async () => {
+    await fc.assert(
       fc.property(name, (text) => {
         assertObjectName(text);
         assertPrefix(`${text}/`);
@@ -31,11 +31,11 @@ describe('assertObjectName', () => {
     );
   });
 
-  it('rejects a name with a forbidden character at any position', () => {
+  it('rejects a name with a forbidden character at any position', async () => {
     const wrong = fc
       .string({ unit: 'grapheme', minLength: 1, maxLength: 1 })
       .filter((text) => !/^[a-z0-9._/-]$/.test(text));
-    fc.assert(
+    await fc.assert(
       fc.property(name, wrong, fc.nat(), (text, character, at) => {
         const cut = at % (text.length + 1);
         const spoiled = text.slice(0, cut) + character + text.slice(cut);
@@ -45,9 +45,9 @@ describe('assertObjectName', () => {
     );
   });
 
-  it('rejects path traversal', () => {
+  it('rejects path traversal', async () => {
     const hostile = fc.array(fc.constantFrom('a', '..', '.', '', '...', '.a'), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(hostile, (segments) => {
         const text = segments.join('/');
         const isPlain = segments.length > 0 && segments.every((part) => part === 'a');

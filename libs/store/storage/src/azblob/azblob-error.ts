@@ -137,6 +137,9 @@ function classifyError(error: Error): ErrorDescription {
       (status === 403 ? denied : classifyStatus(status));
     return knownDescription ?? describeUnknownServerError(getErrorCode(error) ?? String(status));
   }
+  // The SDK replaces the error of an interrupted download with one that has no code.
+  if (error.message.includes('received less data than required'))
+    return { ...SERVER_FAILURE, problem: 'the download was interrupted' };
   return (
     classifyConnectionError(error, "Set SSL_CERT_FILE to a file with the server's CA certificate") ??
     classifyAuthError(error) ??

@@ -94,6 +94,8 @@ describe('a broken or hostile blob server', () => {
       server.setRequestHandler((_request, response) => answer(response));
       await expect(names()).rejects.toMatchObject({ code: 'storage.bad-answer' });
     }
+    server.setRequestHandler((_request, response) => answers[0]!(response));
+    await expect(storage.folders('')).rejects.toMatchObject({ code: 'storage.bad-answer' });
   });
 
   it('that redirects is not followed, so no signed request goes elsewhere', async () => {

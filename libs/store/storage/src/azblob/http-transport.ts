@@ -45,8 +45,21 @@ export function createTransport(limits: HttpLimits): Transport {
           advice: 'Use the endpoint of the blob service itself.',
         });
       }
-      if (request.streamResponseStatusCodes?.has(status))
+      // The SDK asks for a stream at every status, but would read the body of an error without a limit.
+      if (request.streamResponseStatusCodes !== undefined && status < 300) {
+        // The SDK would reject such a response only after it has started a stream, whose error would end the process.
+        if (rawResponse.headers['content-length'] === undefined || rawResponse.headers.etag === undefined) {
+          rawResponse.destroy();
+          throw new StorageError(
+            'storage.bad-answer',
+            'The server sent a blob without its size or its ETag.',
+            {
+              advice: 'Check any proxy between this machine and the blob service.',
+            },
+          );
+        }
         return { ...response, readableStreamBody: rawResponse };
+      }
       return { ...response, bodyAsText: (await readBody(rawResponse, limits.maxResponseBytes)).toString() };
     },
     clock: serverClock,

@@ -2,12 +2,16 @@ import {
   type BlobItem,
   type ContainerListBlobFlatSegmentResponse,
   type ContainerListBlobHierarchySegmentResponse,
+  StorageResponseFormat,
 } from '@azure/storage-blob';
 import { isValidNameSegment } from '../object-name.ts';
 import { type ListOptions, type ObjectInfo, type ObjectVersion } from '../storage.ts';
 import { StorageError } from '../storage-error.ts';
 import { type AzblobConnection } from './azblob-connection.ts';
 import { toStorageClass, badResponseError } from './blobs.ts';
+
+/** By default, the SDK asks for Apache Arrow and reads that response as a stream, which the transport's size limit does not cover. */
+const XML_LISTING = { responseFormat: StorageResponseFormat.Xml };
 
 /** A limit that stops endless listings. It is far above any real number of clusters. */
 const MAX_FOLDERS = 1_000_000;
@@ -67,13 +71,14 @@ export function createBlobLister(azure: AzblobConnection): Listing {
         const currentPageToken = continuationToken;
         const listResponse = await azure.request('list the folders', signal, 0, async (abortSignal) => {
           const pageIterator = azure.container
-            .listBlobsByHierarchy('/', { prefix: fullPrefix, abortSignal })
+            .listBlobsByHierarchy('/', { ...XML_LISTING, prefix: fullPrefix, abortSignal })
             .byPage({
               maxPageSize: azure.namesPerPage,
               ...(currentPageToken && { continuationToken: currentPageToken }),
             });
           return (await pageIterator.next()).value as ContainerListBlobHierarchySegmentResponse;
         });
+        requireCompleteListing(prefix, listResponse._response.bodyAsText);
         for (const { name } of listResponse.segment.blobPrefixes ?? []) {
           if (!name.startsWith(fullPrefix))
             throw badListingError(prefix, 'contains names outside the prefix');
@@ -117,6 +122,7 @@ export async function listPage(
   const listResponse = await azure.request(operationDescription, signal, 0, async (abortSignal) => {
     const pageIterator = azure.container
       .listBlobsFlat({
+        ...XML_LISTING,
         prefix: storePrefix + prefix,
         abortSignal,
         includeVersions,
@@ -128,6 +134,7 @@ export async function listPage(
       });
     return (await pageIterator.next()).value as ContainerListBlobFlatSegmentResponse;
   });
+  requireCompleteListing(prefix, listResponse._response.bodyAsText);
   // An account with a hierarchical namespace lists directories among the blobs, and in a different order.
   if (listResponse._response.bodyAsText.includes('<ResourceType>directory</ResourceType>')) {
     throw new StorageError(
@@ -145,6 +152,11 @@ export async function listPage(
   if (nextContinuationToken !== undefined && nextContinuationToken === continuationToken)
     throw badListingError(prefix, 'repeats its continuation marker');
   return { items, next: nextContinuationToken };
+}
+
+/** The SDK takes any other text for an empty listing. */
+function requireCompleteListing(prefix: string, xml: string): void {
+  if (!xml.trimEnd().endsWith('</EnumerationResults>')) throw badListingError(prefix, 'is malformed');
 }
 
 /** Lists the versions of a blob, newest first. Without versioning there is one, with an empty id. */

@@ -111,7 +111,7 @@ async function readBody(
     // The S3 and Azure SDKs also verify the length and checksum. Translate their errors.
     const { message } = error as Error;
     if (/^Checksum mismatch/.test(message)) throw badBodyError(name, CHECKSUM_MISMATCH, true);
-    if (/received (less|more) data/i.test(message))
+    if (/received more data/i.test(message))
       throw badBodyError(name, 'a different number of bytes than it announced', true);
     throw error;
   } finally {

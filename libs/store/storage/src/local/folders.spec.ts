@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createCoalescingFolderFlush } from './folders.ts';
 
 /** Fake flushes that finish only when the test calls `end`. */
@@ -74,7 +74,7 @@ describe('createCoalescingFolderFlush', () => {
 
   it('resolves each call only after a flush that started after the call', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.boolean(), { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(fc.boolean(), { maxLength: 40 }), async (steps) => {
         const { flush, begun, end } = slowFlushes();
         let ended = 0;
         const sync = createCoalescingFolderFlush(flush);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { walkNames } from './list-objects.ts';
 
 /** A small alphabet makes shared prefixes likely. It includes the characters that sort next to the slash. */
@@ -35,7 +35,7 @@ async function walk(prefix: string, files: readonly string[], after?: string): P
 describe('walkNames', () => {
   it('yields every name under the prefix once in byte order, even if folders list duplicates in any order', async () => {
     await fc.assert(
-      fc.asyncProperty(names, fc.constantFrom('', 'a/', 'a/b/', '0-/'), async (all, prefix) => {
+      fc.property(names, fc.constantFrom('', 'a/', 'a/b/', '0-/'), async (all, prefix) => {
         const files = onlyFiles(all);
         const expected = files.filter((name) => name.startsWith(prefix)).sort(compareBytes);
         expect(await walk(prefix, files)).toEqual(expected);
@@ -45,7 +45,7 @@ describe('walkNames', () => {
 
   it('starts after any name, whether or not that object exists', async () => {
     await fc.assert(
-      fc.asyncProperty(names, names, async (all, [after = 'a']) => {
+      fc.property(names, names, async (all, [after = 'a']) => {
         const files = onlyFiles(all);
         const expected = files.filter((name) => name > after).sort(compareBytes);
         expect(await walk('', files, after)).toEqual(expected);

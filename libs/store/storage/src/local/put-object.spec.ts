@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { listNames } from '../conformance/check.ts';
 import { isStorageError } from '../storage-error.ts';
 import { openLocal } from './open-local.ts';
@@ -15,7 +15,7 @@ describe('writeParts', () => {
   it('writes every byte in order despite short writes', async () => {
     const parts = fc.array(fc.uint8Array({ maxLength: 50 }), { maxLength: 30 });
     await fc.assert(
-      fc.asyncProperty(parts, fc.integer({ min: 1, max: 60 }), async (all, mostAtOnce) => {
+      fc.property(parts, fc.integer({ min: 1, max: 60 }), async (all, mostAtOnce) => {
         const { file, written } = sink(mostAtOnce);
         await writeParts(file, all, undefined);
         expect(written().equals(Buffer.concat(all))).toBe(true);

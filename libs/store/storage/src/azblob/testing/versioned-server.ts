@@ -103,7 +103,9 @@ export async function startVersionedServer(): Promise<VersionedServer> {
       requestedVersionId === null ? isCurrent : id === requestedVersionId,
     );
     const lockUntilHeader = getAzureHeader('immutability-policy-until-date');
-    const requestedPolicyMode = getAzureHeader('immutability-policy-mode');
+    const requestedPolicyMode = getAzureHeader('immutability-policy-mode')?.replace(/^./, (first) =>
+      first.toUpperCase(),
+    );
     if (request.method === 'PUT' && !query.has('comp')) {
       if (request.headers['if-none-match'] === '*' && version !== undefined) {
         sendError(409, 'BlobAlreadyExists');
