@@ -8,8 +8,8 @@
 # Each service and the CLI also have a target of their own, such as `--target api` and `--target cli`.
 #
 # A tag can be moved. For production, pin the base image by its digest:
-#   docker build --build-arg NODE_IMAGE=node:24.21.0-trixie-slim@sha256:… .
-ARG NODE_IMAGE=node:24.21.0-trixie-slim
+#   docker build --build-arg NODE_IMAGE=node:26.15.1-trixie-slim@sha256:… .
+ARG NODE_IMAGE=node:26.15.1-trixie-slim
 # Provides the default etcd and etcdutl for drills and restores.
 ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.4
 # A snapshot of another release gets that release's programs, such as etcdutl-3.7. The server of 3.4 is left out, because it

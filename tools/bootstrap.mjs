@@ -1,10 +1,10 @@
 /**
- * Runs a script of this repository with the Node that the repository pins, on a machine that may have an
- * older one and no installed packages yet:
+ * Runs a script of this repository with the Node that the repository pins, on a machine that may have no
+ * installed packages yet:
  *
  *   node tools/bootstrap.mjs [script.ts [arguments]]
  *
- * Without a script, it only installs the packages. This is plain JavaScript, because it must run under Node 18.
+ * Without a script, it only installs the packages. This is plain JavaScript, so that an older Node can print its error.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -16,6 +16,10 @@ const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), '..');
 const bin = path.join(root, 'node_modules', '.bin');
 const pinnedNode = path.join(bin, 'node');
 
+if (Number.parseInt(process.versions.node) < 26) {
+  console.error(`bootstrap: this is Node ${process.versions.node}. Install Node 26 or later.`);
+  process.exit(1);
+}
 installWhenNeeded();
 const [script, ...args] = process.argv.slice(2);
 if (script !== undefined) runWithPinnedNode(script, args);
@@ -37,8 +41,6 @@ function installWhenNeeded() {
 
 function runNpm(command, reason) {
   console.log(`Installing packages with \`npm ${command}\`, because ${reason}. This can take a few minutes.`);
-  // Under an older Node, npm warns (EBADENGINE) about every package that needs Node 24. Those warnings are wrong here,
-  // because the packages run under the pinned Node. Errors are still printed.
   const { status, error } = spawnSync('npm', [command, '--no-audit', '--no-fund', '--loglevel=error'], {
     cwd: root,
     stdio: 'inherit',
@@ -50,12 +52,6 @@ function runNpm(command, reason) {
 
 function runWithPinnedNode(script, args) {
   const node = existsSync(pinnedNode) ? pinnedNode : process.execPath;
-  if (node === process.execPath && Number(process.versions.node.split('.')[0]) < 24) {
-    console.error(
-      'bootstrap: Node 24 is needed. On Linux `npm ci --include=optional` installs it; on other systems, install it yourself.',
-    );
-    process.exit(1);
-  }
   const child = spawn(node, [script, ...args], {
     cwd: root,
     stdio: 'inherit',

@@ -44,14 +44,14 @@ describe('the bundle of a service', () => {
   it('rejects an old Node version before it imports any other code', async () => {
     const { dist } = await bundle('old-node', path.join(root, 'tools/spec-support/decorated-service.ts'));
     expect(await readFile(path.join(dist, 'main.js'), 'utf8')).not.toMatch(/^import\b/m);
-    const older = `Object.defineProperty(process, 'versions', { value: { node: '20.19.5' } })`;
+    const older = `Object.defineProperty(process, 'versions', { value: { node: '24.21.0' } })`;
     const started = promisify(execFile)(process.execPath, [
       `--import=data:text/javascript,${encodeURIComponent(older)}`,
       path.join(dist, 'main.js'),
     ]);
     await expect(started).rejects.toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/^etcd-kloset needs Node 24.* this is Node 20\.19\.5\./) as unknown,
+      stderr: expect.stringMatching(/^etcd-kloset needs Node 26 .* this is Node 24\.21\.0\./) as unknown,
     });
   });
 

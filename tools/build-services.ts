@@ -142,7 +142,7 @@ async function bundle(entryPoints: Record<string, string>, folders: readonly str
     splitting: true,
     format: 'esm',
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
     plugins: [httpWithoutFetch, withoutKubernetesApiDocs, keepPackagesExternal(folders)],
     ...WITH_COMMONJS,
     // Errors and Nest providers are identified by their class names.

@@ -101,7 +101,7 @@ function assemblePackage(lib: string, compiled: string, folder: string): void {
     description,
     license,
     type: 'module',
-    engines: { node: '>=24' },
+    engines: { node: '>=26' },
     exports: { types: './dist/index.d.ts', default: './dist/index.js' },
     files: ['dist'],
     dependencies: Object.fromEntries(versions) as Record<string, string>,

@@ -21,7 +21,7 @@ jobs:
     timeout-minutes: 60
     # The tests take their servers from Debian's archive. Some need root, mounts and strace.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     strategy:
       fail-fast: false

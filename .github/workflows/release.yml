@@ -30,7 +30,7 @@ jobs:
       - uses: actions/checkout@v4
         with: { persist-credentials: false }
       - uses: actions/setup-node@v4
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - uses: azure/setup-helm@v4
         with: { version: v3.19.0 }
       - name: Check that the tag matches the version

@@ -25,7 +25,7 @@ jobs:
       - uses: actions/checkout@v4
         with: { persist-credentials: false }
       - uses: actions/setup-node@v4
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - id: pages
         uses: actions/configure-pages@v5
       - run: npm run site

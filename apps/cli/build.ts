@@ -87,6 +87,7 @@ async function runEsbuild(entryPoints: Record<string, string>, folder: string): 
     splitting: true,
     format: 'esm',
     platform: 'node',
+    // The release archives run the program on Node 24: see bundle.ts.
     target: 'node24',
     external: [NATIVE_PACKAGE, ...OPTIONAL_NATIVE, ...NEST_OPTIONAL],
     plugins: [httpWithoutFetch, inlinePackageFiles, importByFile],

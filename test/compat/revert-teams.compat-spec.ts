@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { findCommands } from '@etcd-kloset/cli/testing';
 import { type BurstDocument } from '@etcd-kloset/revert';
 import { describeWith } from '@etcd-kloset/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type ClusterState, requireRevertTools, RevertBed } from './support/revert-bed.ts';
 import { ACTIONS, createTeams, type Team } from './support/revert-teams.ts';
 
@@ -14,7 +14,7 @@ const TEAM_COUNT = 5;
 /** How the round gets into the backup: through the follower, at once or late, through a snapshot, or only in part. */
 const LAGS = ['none', 'late', 'snapshot', 'half'] as const;
 
-const rounds = fc.sample(
+const rounds = await fc.sample(
   fc.record({
     actions: fc.array(fc.noBias(fc.constantFrom(...ACTIONS)), {
       minLength: TEAM_COUNT,

@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isKlosetError } from '@etcd-kloset/errors';
 import {
   readTable,
@@ -80,7 +80,7 @@ describe('a restore of a maliciously crafted snapshot', () => {
 
   it('succeeds or fails cleanly when the map has arbitrary chunk fields', () =>
     fc.assert(
-      fc.asyncProperty(fc.nat(1), chunkChange, async (i, change) => {
+      fc.property(fc.nat(1), chunkChange, async (i, change) => {
         const rowChunks = intactSnapshot.snapshotMap.rowChunks.map((chunk, at): RowChunk => {
           if (at !== i) return chunk;
           if (!('field' in change)) return { ...chunk, ...change };
@@ -137,7 +137,7 @@ describe('a restore of a maliciously crafted snapshot', () => {
 
   it('succeeds or fails cleanly when a table has arbitrary row metadata', () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.nat(1),
         fc.double({ min: 0, max: 0.99, noNaN: true }),
         fc.nat(255),

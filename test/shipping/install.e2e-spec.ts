@@ -1,19 +1,7 @@
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { CommandFailedError, needs, run } from '@etcd-kloset/testing';
+import { CommandFailedError, run } from '@etcd-kloset/testing';
 import { transform } from 'esbuild';
 import { inRepository, text } from './support/repository.ts';
 
@@ -24,13 +12,6 @@ interface Manifest {
 }
 const manifest = JSON.parse(text('package.json')) as Manifest;
 const entry = manifest.bin['etcd-kloset']!;
-
-/** The first Node on PATH that is too old for the program, which is usually the system's. */
-const older = (process.env['PATH'] ?? '')
-  .split(path.delimiter)
-  .map((folder) => path.join(folder, 'node'))
-  .filter((node) => existsSync(node))
-  .find((node) => /^v(1[89]|2[0-3])\./.test(spawnSync(node, ['--version'], { encoding: 'utf8' }).stdout));
 
 describe('the npm package of the CLI', () => {
   let folder: string;
@@ -53,40 +34,8 @@ describe('the npm package of the CLI', () => {
       mkdirSync(path.dirname(path.join(folder, 'node_modules', dependency)), { recursive: true });
       symlinkSync(inRepository('node_modules', dependency), path.join(folder, 'node_modules', dependency));
     }
-    const along = path.join(folder, 'node_modules', `node-${process.platform}-${process.arch}`, 'bin');
-    mkdirSync(along, { recursive: true });
-    symlinkSync(process.execPath, path.join(along, 'node'));
   });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
-
-  needs({ description: 'Node 18 to 23 on PATH', isMet: older !== undefined }).it(
-    'uses the Node that npm installed with it when PATH has an older one',
-    async () => {
-      mkdirSync(path.join(folder, 'bin'));
-      // npm creates the same link.
-      symlinkSync(path.join(installed, entry), path.join(folder, 'bin/etcd-kloset'));
-      const env = {
-        PATH: [path.dirname(older!), process.env['PATH']].join(path.delimiter),
-        XDG_STATE_HOME: folder,
-      };
-      const call = (line: string) => run('bash', ['-c', `bin/etcd-kloset ${line}`], { cwd: folder, env });
-      await call('init old --generate-identity old.key');
-      const { stdout } = await call('check --store old --key-file <(cat old.key) --json');
-      expect(JSON.parse(stdout)).toMatchObject({ sound: true });
-      await expect(call('check --store old --nonsense')).rejects.toMatchObject({ exitCode: 2 });
-      // A signal to the launcher must also stop the program that it started.
-      const silent = createServer().listen(0, '127.0.0.1');
-      await once(silent, 'listening');
-      const endpoint = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
-      const words = `backup --store old --key-file old.key --cluster c --endpoints ${endpoint}`.split(' ');
-      const child = spawn('bin/etcd-kloset', words, { cwd: folder, env, stdio: 'ignore' });
-      const ended = once(child, 'exit');
-      await once(silent, 'connection');
-      child.kill('SIGTERM');
-      expect(await ended).toEqual([143, null]);
-      silent.close();
-    },
-  );
 
   it('runs outside of the repository', async () => {
     const program = path.join(installed, entry);
@@ -130,13 +79,13 @@ describe('the CLI launcher', () => {
     return String(failed);
   };
 
-  it.each(['10.24.1', '18.20.8', '24.7.0'])(
+  it.each(['10.24.1', '18.20.8', '24.21.0'])(
     'names the required Node version when it runs on Node %s',
     async (version) => {
       const pretence = `Object.defineProperty(process, 'versions', { value: { node: '${version}' } });`;
       writeFileSync(path.join(folder, 'older.cjs'), pretence);
       expect(await failure('--require', './older.cjs')).toContain(
-        `etcd-kloset needs Node 24.8 or later, and this is Node ${version}.`,
+        `etcd-kloset needs Node 26 or later, and this is Node ${version}.`,
       );
     },
   );

@@ -56,27 +56,19 @@ describe('npm install', () => {
     expect(await installed('from-file')).toMatchObject({ stdout: `etcd-kloset ${PRODUCT_VERSION}\n` });
   });
 
-  it.each(['10.24.1', '12.22.12', '14.21.3', '16.20.2', '18.20.8', '20.20.2', '22.24.0'])(
-    'installs a program that switches to its own Node from Node %s, or reports that the Node is too old',
+  it.each(['12.22.12', '14.21.3', '16.20.2', '18.20.8', '20.20.2', '22.24.0', '24.21.0'])(
+    'installs a program that reports that Node %s is too old',
     async (version) => {
       const node = `node-linux-${process.arch}@${version}`;
       const { stdout } = await npm(['pack', '--silent', node]);
       await run('tar', ['-xzf', stdout.trim(), 'package/bin/node'], { cwd: folder });
-      const call = (entry: string) =>
-        spawnSync(path.join(folder, 'package/bin/node'), [entry, '--version'], { encoding: 'utf8' });
-      const alone = path.join(folder, 'alone.js');
-      cpSync(inRepository('apps/cli/bin/etcd-kloset.js'), alone);
-      expect(call(alone)).toMatchObject({
+      const words = [path.join(folder, 'from-file/bin/etcd-kloset'), '--version'];
+      expect(spawnSync(path.join(folder, 'package/bin/node'), words, { encoding: 'utf8' })).toMatchObject({
         status: 1,
         stderr: expect.stringMatching(
-          /^etcd-kloset needs Node 24\.8 or later, and this is Node [\d.]+\. .+\n$/,
+          /^etcd-kloset needs Node 26 or later, and this is Node [\d.]+\. .+\n$/,
         ) as string,
       });
-      // Node 10 does not support `import()`.
-      if (version !== '10.24.1')
-        expect(call(path.join(folder, 'from-file/bin/etcd-kloset')).stdout).toBe(
-          `etcd-kloset ${PRODUCT_VERSION}\n`,
-        );
     },
   );
 });

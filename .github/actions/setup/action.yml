@@ -9,9 +9,12 @@ inputs:
 runs:
   using: composite
   steps:
-    # Node 20 is deliberate: the scripts must find the pinned Node 24 by themselves, and one test needs an older Node.
     - uses: actions/setup-node@v4
-      with: { node-version: 20, cache: npm }
+      with: { node-version: 26, cache: npm }
+    - uses: actions/setup-python@v5
+      with: { python-version: '3.15' }
+    - uses: actions/setup-java@v4
+      with: { distribution: temurin, java-version: 25 }
     - uses: mamba-org/setup-micromamba@v2
       with: { init-shell: none }
     - uses: actions/cache@v4

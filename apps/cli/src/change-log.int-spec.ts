@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { PassThrough } from 'node:stream';
+import { text as readText } from 'node:stream/consumers';
 import {
   clusterByName,
   ensureClusterConfigObject,
@@ -41,7 +42,7 @@ describe('the change log', () => {
       path.join(folder, 'passphrase'),
     ];
     await runCommandLine([...words, ...where], { stdout, stderr, environment: {}, signal });
-    return String(stdout.read() ?? '');
+    return readText(stdout.end());
   }
   const follow = (after: number, to: number, time: Date): Promise<string> =>
     putSegment(

@@ -14,7 +14,7 @@ import {
   run,
   type WriteOperation,
 } from '@etcd-kloset/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type SnapshotDocument } from './output/snapshot-json.ts';
 import { buildProgram, runProcess, type Program } from './testing/program.ts';
 
@@ -48,7 +48,7 @@ const history = fc.array(
 );
 
 async function write(client: EtcdClient): Promise<void> {
-  const [transactions] = fc.sample(history, 1);
+  const [transactions] = await fc.sample(history, { numRuns: 1 });
   for (const writes of transactions!) {
     await client.txn(
       writes.map(({ key, value }): WriteOperation => (value === null ? { delete: key } : { key, value })),

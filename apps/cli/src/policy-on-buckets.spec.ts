@@ -2,6 +2,7 @@
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { PassThrough } from 'node:stream';
+import { text as readText } from 'node:stream/consumers';
 import { mock } from 'node:test';
 import {
   type Cluster,
@@ -83,7 +84,7 @@ async function run(words: readonly string[], variables = {}): Promise<string> {
     environment: { ...environment, ...variables },
     signal,
   });
-  expect(code === 0 ? code : `${output}${String(stderr.read())}`).toBe(0);
+  expect(code === 0 ? code : `${output}${await readText(stderr.end())}`).toBe(0);
   return output;
 }
 

@@ -1,5 +1,5 @@
 import { Ajv2020 } from 'ajv/dist/2020.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as z from 'zod';
 import { labelsSchema, nameSchema } from '@etcd-kloset/platform';
 import { FORMAT_VALUES } from '../spec-support/format-values.ts';
@@ -37,13 +37,13 @@ describe('the OpenAPI document', () => {
     ]);
   });
 
-  it('accepts the same cluster names as the API', () => {
+  it('accepts the same cluster names as the API', async () => {
     const isDocumented = compile(nameSchema);
     const unit = fc.oneof(
       fc.constantFrom(...' a\t\n\u0085\u00a0\u2003\ufeff\u200b'.split('')),
       fc.string({ unit: 'binary', maxLength: 1 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit, maxLength: 4 }), (name) => {
         expect(isDocumented(name)).toBe(nameSchema.safeParse(name).success);
       }),
@@ -61,8 +61,8 @@ describe.each(Object.keys(FORMATS) as Format[])('a field in the format %s', (for
   const [text] = [...REFINEMENTS].find(([, keywords]) => keywords.format === format)!;
   const schema = format === 'past-time' ? optionalTimeSchema() : text;
 
-  it('accepts every documented form', () => {
-    fc.assert(
+  it('accepts every documented form', async () => {
+    await fc.assert(
       fc.property(FORMAT_VALUES[format].valid, (value) => {
         expect(z.safeParse(schema, value).error).toBeUndefined();
       }),

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareByKey, paginate } from './pagination.ts';
 
 const keyFor = (item: string): string => item;
 
 describe('pages', () => {
-  it('add up to the whole list for any page size', () => {
-    fc.assert(
+  it('add up to the whole list for any page size', async () => {
+    await fc.assert(
       fc.property(
         fc.uniqueArray(fc.string({ maxLength: 20, unit: 'binary' })),
         fc.integer({ min: 1, max: 7 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { computeJsonDepth, findDuplicateKey } from './read-body.ts';
 
 describe('the depth of JSON', () => {
@@ -39,8 +39,8 @@ describe('a duplicate key', () => {
     expect(findDuplicateKey(text)).toBeUndefined();
   });
 
-  it('is never found in the output of JSON.stringify', () => {
-    fc.assert(
+  it('is never found in the output of JSON.stringify', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => findDuplicateKey(JSON.stringify(value, null, 2)) === undefined),
     );
   });

@@ -1,5 +1,5 @@
 import { newTimestampedId, parseIdTime } from '@etcd-kloset/kloset';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   getSnapshotSortKey,
   mergeNewestFirst,
@@ -31,8 +31,8 @@ const parts = fc.uniqueArray(part, { selector: ({ store, folder }) => `${store} 
 const bound = fc.option(time, { nil: undefined });
 
 describe('mergeNewestFirst', () => {
-  it('yields all snapshots within the bounds, from all stores and clusters, in descending order', () => {
-    fc.assert(
+  it('yields all snapshots within the bounds, from all stores and clusters, in descending order', async () => {
+    await fc.assert(
       fc.property(parts, bound, bound, fc.nat(30), (all, since, until, skipped) => {
         const sorted = all
           .flatMap((each) => each.snapshots.ids.map((id): ListedSnapshot => ({ id, clusterInStore: each })))

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Format } from '../contract/refinements.ts';
 
 const between = (min: number, max: number): fc.Arbitrary<number> => fc.integer({ min, max });

@@ -10,6 +10,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { PassThrough } from 'node:stream';
+import { text as readText } from 'node:stream/consumers';
 import {
   clusterByName,
   createCredentialRing,
@@ -54,7 +55,7 @@ async function kloset(...words: string[]): Promise<Ended> {
   const { signal } = new AbortController();
   const environment = { XDG_STATE_HOME: process.env['XDG_STATE_HOME'] };
   const code = await runCommandLine(words, { stdout, stderr, environment, signal });
-  return { code, stdout: String(stdout.read() ?? ''), stderr: String(stderr.read() ?? '') };
+  return { code, stdout: await readText(stdout.end()), stderr: await readText(stderr.end()) };
 }
 
 await describeWith(requireEtcd('3.5'), 'copy', () => {

@@ -1,4 +1,5 @@
 import { PassThrough } from 'node:stream';
+import { text as readText } from 'node:stream/consumers';
 import { runCommandLine } from '../run.ts';
 import { createEscapingWriter } from './escaping-writer.ts';
 
@@ -12,7 +13,7 @@ const ESCAPED = 'x\\u001b[2J\\u009b31m\\u007f\\u202e\\u2066\\udb40\\udc41y';
 async function captureOutput(...words: string[]): Promise<string> {
   const [stdout, stderr] = [new PassThrough(), new PassThrough()];
   await runCommandLine(words, { stdout, stderr, environment: {}, signal: new AbortController().signal });
-  return String(stdout.read() ?? '') + String(stderr.read() ?? '');
+  return (await readText(stdout.end())) + (await readText(stderr.end()));
 }
 
 describe('the output of the program', () => {

@@ -1,4 +1,5 @@
 import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { createReporter, type Report } from './report.ts';
 
 /** Returns what a report wrote to each stream. */
@@ -8,8 +9,7 @@ async function written(options: { json?: boolean; quiet?: boolean }, use: (repor
   const report = await createReporter({ stdout, stderr, json: false, quiet: false, ...options });
   use(report);
   report.endProgress();
-  const readText = (stream: PassThrough): string => (stream.read() as Buffer | null)?.toString() ?? '';
-  return { stdout: readText(stdout), stderr: readText(stderr) };
+  return { stdout: await text(stdout.end()), stderr: await text(stderr.end()) };
 }
 
 const say = (report: Report): void => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { escapeForTerminal } from './escape-control-characters.ts';
 
 describe('escapeForTerminal', () => {
@@ -13,7 +13,7 @@ describe('escapeForTerminal', () => {
     expect(escapeForTerminal('pr\u200cod\u200d 👩\u200d')).toBe('pr\\u200cod\\u200d 👩\\u200d');
   });
 
-  it('leaves no control character or bidirectional override, and is idempotent', () => {
+  it('leaves no control character or bidirectional override, and is idempotent', async () => {
     const text = fc.string({
       unit: fc.constantFrom(
         '\u001b',
@@ -27,7 +27,7 @@ describe('escapeForTerminal', () => {
         '\n',
       ),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(text, (hostile) => {
         const shown = escapeForTerminal(hostile);
         expect(shown).not.toMatch(/[\0-\x09\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/);
@@ -36,8 +36,8 @@ describe('escapeForTerminal', () => {
     );
   });
 
-  it('does not change the parsed value of a JSON document', () => {
-    fc.assert(
+  it('does not change the parsed value of a JSON document', async () => {
+    await fc.assert(
       fc.property(fc.json(), fc.string({ unit: 'binary' }), (json, text) => {
         const document = JSON.stringify([text, json]);
         expect(JSON.parse(escapeForTerminal(document))).toEqual(JSON.parse(document));

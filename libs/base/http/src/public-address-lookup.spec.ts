@@ -1,5 +1,5 @@
 import { type LookupAddress } from 'node:dns';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createPublicAddressLookup, isPublicAddress } from './public-address-lookup.ts';
 
 type Found = string | LookupAddress[] | Error | undefined;
@@ -94,9 +94,9 @@ describe('isPublicAddress', () => {
     expect(addresses.filter((address) => !isPublicAddress(address))).toEqual([]);
   });
 
-  it('rejects every IPv4 address embedded in an IPv6 address', () => {
+  it('rejects every IPv4 address embedded in an IPv6 address', async () => {
     const prefixes = ['::ffff:', '::', '64:ff9b::'];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.ipV4(), fc.constantFrom(...prefixes), (ipv4, prefix) => !isPublicAddress(prefix + ipv4)),
     );
   });

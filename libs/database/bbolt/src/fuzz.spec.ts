@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { toDataView } from './format/bytes.ts';
 import { readNewestValidMeta, writeMeta } from './format/meta.ts';
@@ -153,9 +153,9 @@ describe('a damaged file', () => {
     }
   });
 
-  it('gives a BoltError or ordered rows, and never loops forever', () => {
+  it('gives a BoltError or ordered rows, and never loops forever', async () => {
     const seen = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...originals), damages, (original, all) => {
         const file = new Uint8Array(original);
         for (const damage of all) damage(file);
@@ -170,8 +170,8 @@ describe('a damaged file', () => {
     }
   });
 
-  it('gives a BoltError or ordered rows wherever it is truncated', () => {
-    fc.assert(
+  it('gives a BoltError or ordered rows wherever it is truncated', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...originals),
         fc.nat({ max: originals[0]!.length }),
@@ -185,8 +185,8 @@ describe('a damaged file', () => {
     );
   });
 
-  it('is never accepted as a bbolt file if its bytes are random', () => {
-    fc.assert(
+  it('is never accepted as a bbolt file if its bytes are random', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 70_000, size: 'max' }), (file) => {
         expect(['bbolt.not-bbolt', 'bbolt.truncated']).toContain(codeThrownBy(() => readToTheEnd(file)));
       }),
@@ -194,10 +194,10 @@ describe('a damaged file', () => {
     );
   });
 
-  it('gives a BoltError or ordered rows if everything after the meta pages is random', () => {
-    fc.assert(
+  it('gives a BoltError or ordered rows if everything after the meta pages is random', async () => {
+    await fc.assert(
       fc.property(
-        fc.infiniteStream(fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 })),
+        fc.iterator(fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 })),
         fc.nat({ max: 9 }),
         (words, zeros) => {
           const file = new Uint8Array(originals[0]!);

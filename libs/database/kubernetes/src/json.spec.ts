@@ -1,8 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Json, parseJson, toJson } from './json.ts';
 
-it('the JSON formatter formats JSON exactly like JSON.stringify', () => {
-  fc.assert(
+it('the JSON formatter formats JSON exactly like JSON.stringify', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.integer({ min: 0, max: 4 }), (json, indent) => {
       expect(toJson(json as Json, indent)).toBe(JSON.stringify(json, undefined, indent));
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parse } from 'yaml';
 import { type Json } from './json.ts';
 import { toYaml } from './to-yaml.ts';
@@ -115,7 +115,7 @@ it.each(READERS)('a %s parser reads every ambiguous string back as a string', (_
     });
 });
 
-it.each(READERS)('a %s parser reads any object back unchanged', (_, read) => {
+it.each(READERS)('a %s parser reads any object back unchanged', async (_, read) => {
   const text = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom(...MISTAKABLE), fc.string());
   const key = text.filter((name) => name !== '__proto__');
   const { object } = fc.letrec<{ object: Json; json: Json }>((tie) => ({
@@ -130,7 +130,7 @@ it.each(READERS)('a %s parser reads any object back unchanged', (_, read) => {
     ),
     object: fc.dictionary(key, tie('json'), { maxKeys: 5 }),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(object, (json) => {
       expect(read(toYaml(json as Record<string, Json>))).toEqual(json);
     }),

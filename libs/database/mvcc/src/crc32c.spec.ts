@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { combineCrc32c, crc32c } from './crc32c.ts';
 import { plainCrc32c } from './spec-support/plain-crc32c.ts';
 
@@ -11,14 +11,14 @@ for (let at = 0, word = 1; at + 4 <= noise.length; at += 4) {
 }
 
 describe('CRC-32C', () => {
-  it('matches the test vectors of RFC 3720 and a reference implementation', () => {
+  it('matches the test vectors of RFC 3720 and a reference implementation', async () => {
     expect(crc32c(Buffer.from('123456789'))).toBe(0xe306_9283);
     expect(crc32c(new Uint8Array(32))).toBe(0x8a91_36aa);
-    fc.assert(fc.property(bytes, (all) => expect(crc32c(all)).toBe(plainCrc32c(all))));
+    await fc.assert(fc.property(bytes, (all) => expect(crc32c(all)).toBe(plainCrc32c(all))));
   });
 
-  it('continues from an earlier checksum', () => {
-    fc.assert(
+  it('continues from an earlier checksum', async () => {
+    await fc.assert(
       fc.property(bytes, bytes, (a, b) => {
         expect(crc32c(b, crc32c(a))).toBe(plainCrc32c(Buffer.concat([a, b])));
       }),
@@ -27,8 +27,8 @@ describe('CRC-32C', () => {
 });
 
 describe('combineCrc32c', () => {
-  it('returns the CRC of the concatenation', () => {
-    fc.assert(
+  it('returns the CRC of the concatenation', async () => {
+    await fc.assert(
       fc.property(bytes, bytes, (a, b) => {
         expect(combineCrc32c(crc32c(a), crc32c(b), b.length)).toBe(plainCrc32c(Buffer.concat([a, b])));
       }),
@@ -45,9 +45,9 @@ describe('combineCrc32c', () => {
     }
   });
 
-  it('is correct for random lengths', () => {
+  it('is correct for random lengths', async () => {
     const length = fc.nat({ max: noise.length });
-    fc.assert(
+    await fc.assert(
       fc.property(length, fc.nat({ max: 1000 }), (end, start) => {
         const a = noise.subarray(start, start + 40);
         const b = noise.subarray(start + 40, Math.max(start + 40, end));
@@ -57,8 +57,8 @@ describe('combineCrc32c', () => {
     );
   });
 
-  it('is associative', () => {
-    fc.assert(
+  it('is associative', async () => {
+    await fc.assert(
       fc.property(bytes, bytes, bytes, (a, b, c) => {
         const bc = combineCrc32c(crc32c(b), crc32c(c), c.length);
         const whole = combineCrc32c(crc32c(a), bc, b.length + c.length);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { runToCompletion, hashKV, findNewestLiveRows } from './hash-kv.ts';
 import { loggedRows } from './spec-support/logged-rows.ts';
 import { ReferenceStore, type Operation, type ReferenceRow } from './spec-support/reference-store.ts';
@@ -42,8 +42,8 @@ const uncompactedRevisions = ({ compactRevision, revision }: ReferenceStore): nu
   Array.from({ length: revision - compactRevision + 1 }, (_, i) => compactRevision + i);
 
 describe('hashKV', () => {
-  it('matches the reference model at every revision and for every later compaction revision', () => {
-    fc.assert(
+  it('matches the reference model at every revision and for every later compaction revision', async () => {
+    await fc.assert(
       fc.property(history, (store) => {
         const rows = loggedRows(store.rows);
         for (const revision of uncompactedRevisions(store)) {
@@ -57,8 +57,8 @@ describe('hashKV', () => {
     );
   });
 
-  it('does not change when compacted rows are physically removed, as long as a key is live', () => {
-    fc.assert(
+  it('does not change when compacted rows are physically removed, as long as a key is live', async () => {
+    await fc.assert(
       fc.property(history, (store) => {
         const before = loggedRows(store.rows);
         store.removeCompacted();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createKeyHasher, type KeyHasher } from './key-hash.ts';
 
 const seed = Uint8Array.from({ length: 16 }, (_, i) => i * 17 + 3);
@@ -11,8 +11,8 @@ function hashToString(hasher: KeyHasher, key: Uint8Array): string {
 }
 
 describe('the hash of a user key', () => {
-  it('depends only on the key, not on its offset or the surrounding bytes', () => {
-    fc.assert(
+  it('depends only on the key, not on its offset or the surrounding bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), fc.uint8Array({ maxLength: 9 }), (key, around) => {
         const hasher = createKeyHasher(seed);
         const alone = hashToString(hasher, key);

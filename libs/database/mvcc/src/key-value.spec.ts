@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   createEmptyFields,
   findUserKey,
@@ -85,7 +85,7 @@ const anyField = fc.oneof(
 );
 
 describe('a canonical KeyValue', () => {
-  it('is parsed into fields that encode to the same bytes', () => {
+  it('is parsed into fields that encode to the same bytes', async () => {
     const anyFields = fc.record({
       key: content,
       createRevision: safe,
@@ -95,7 +95,7 @@ describe('a canonical KeyValue', () => {
       lease,
       around: fc.nat({ max: 3 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(anyFields, ({ key, value, around, ...numbers }) => {
         const bytes = concatBytes(
           new Array<number>(around).fill(0xff),
@@ -121,13 +121,13 @@ describe('a canonical KeyValue', () => {
     );
   });
 
-  it('is the only accepted form: everything that parses encodes to identical bytes', () => {
+  it('is the only accepted form: everything that parses encodes to identical bytes', async () => {
     const anything = fc.oneof(
       fc.array(anyField, { maxLength: 7 }).map((fields) => concatBytes(...fields)),
       fc.uint8Array({ maxLength: 24 }),
     );
     let taken = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(anything, (bytes) => {
         const again = rewritten(bytes, 0, bytes.length);
         if (again === undefined) return;
@@ -139,7 +139,7 @@ describe('a canonical KeyValue', () => {
     expect(taken).toBeGreaterThan(5);
   });
 
-  it('has ordered, unique, unpadded fields without default values', () => {
+  it('has ordered, unique, unpadded fields without default values', async () => {
     const field = fc.record({
       tag: fc.constantFrom(KEY, CREATE_REVISION, MOD_REVISION, VERSION, VALUE, LEASE),
       value: fc.bigInt({ min: 0n, max: 200n }),
@@ -151,7 +151,7 @@ describe('a canonical KeyValue', () => {
       fc.array(field, { maxLength: 4 }),
     );
     const verdicts = { true: 0, false: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(anyFields, (fields) => {
         const canonical = fields.every(
           ({ tag, value, padding }, i) =>
@@ -218,8 +218,8 @@ describe('the user key of a row', () => {
     return Buffer.from(bytes.subarray(out.keyStart, out.keyEnd)).toString('latin1');
   };
 
-  it('is found in canonical rows for any key length', () => {
-    fc.assert(
+  it('is found in canonical rows for any key length', async () => {
+    await fc.assert(
       fc.property(content, safe, lease, fc.nat({ max: 3 }), (key, version, id, around) => {
         const bytes = concatBytes(
           new Array<number>(around).fill(KEY),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LiveKeys } from './live-keys.ts';
 
 interface Version {
@@ -29,7 +29,7 @@ function countWithReference(versions: readonly Version[]): number[] {
 }
 
 describe('LiveKeys', () => {
-  it('counts the keys whose newest version is not a deletion, for any order of versions', () => {
+  it('counts the keys whose newest version is not a deletion, for any order of versions', async () => {
     const version = fc.record({
       key: fc.nat(20),
       main: fc.nat(50),
@@ -41,7 +41,7 @@ describe('LiveKeys', () => {
       selector: ({ main, sub }) => `${main} ${sub}`,
       maxLength: 60,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(versions, (all) => {
         const live = new LiveKeys();
         for (const { key, main, sub, isTombstone } of all) {

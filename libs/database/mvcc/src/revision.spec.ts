@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MvccError } from './errors.ts';
 import { isRevisionKey, readMainRevision, readSubRevision, writeRevisionKey } from './revision.ts';
 
@@ -32,8 +32,8 @@ function codeThrownBy(call: () => unknown): string {
 }
 
 describe('a revision key', () => {
-  it('is written in etcd’s format and read back at any offset', () => {
-    fc.assert(
+  it('is written in etcd’s format and read back at any offset', async () => {
+    await fc.assert(
       fc.property(revision, ({ main, sub, tombstone, offset }) => {
         const out = new Uint8Array(40).fill(0xee);
         const size = writeRevisionKey(out, offset, main, sub, tombstone);
@@ -80,8 +80,8 @@ describe('a revision key', () => {
     expect(codeThrownBy(() => readSubRevision(key, 0))).toBe('mvcc.bad-revision');
   });
 
-  it('sorts bytewise in revision order', () => {
-    fc.assert(
+  it('sorts bytewise in revision order', async () => {
+    await fc.assert(
       fc.property(revision, revision, (a, b) => {
         const bytewise = Buffer.compare(
           expectedKey(a.main, a.sub, a.tombstone),

@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   CRC,
   HASH,
@@ -87,7 +87,7 @@ describe.each([
     fill(log, 0, total);
   });
 
-  it('returns any range of rows, also across blocks', () => {
+  it('returns any range of rows, also across blocks', async () => {
     expect(log.count).toBe(total);
     expect(opened).toHaveLength(memoryRows === Infinity ? 0 : 1);
     for (const start of [0, 1, BLOCK - 1, BLOCK, 2 * BLOCK - 3, 3 * BLOCK + 7, 4 * BLOCK - 1, 4 * BLOCK]) {
@@ -95,7 +95,7 @@ describe.each([
         expect(rowNumbers(log.read(start, length))).toEqual(count(start, length));
     }
     expect(rowNumbers(log.read(0, total))).toEqual(count(0, total));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat({ max: total }), fc.nat({ max: 3 * BLOCK }), (start, length) => {
         const most = Math.min(length, total - start);
         const read = rowNumbers(log.read(start, most));
@@ -180,11 +180,11 @@ describe('the runs of a RowRuns', () => {
     return all;
   };
 
-  it('form one sequence in the order in which they were added', () => {
+  it('form one sequence in the order in which they were added', async () => {
     const run = fc
       .tuple(fc.nat({ max: total - 1 }), fc.oneof(fc.nat({ max: 40 }), fc.nat({ max: 2 * BLOCK })))
       .map(([start, length]) => [start, Math.min(length, total - start)] as const);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(run, { maxLength: 6 }), (ranges) => {
         const runs = new RowRuns(log);
         for (const range of ranges) runs.add(...range);

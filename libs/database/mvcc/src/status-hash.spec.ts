@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { crc32c } from './crc32c.ts';
 import { loggedRows } from './spec-support/logged-rows.ts';
 import { ReferenceStore } from './spec-support/reference-store.ts';
@@ -9,8 +9,8 @@ const bytes = fc.uint8Array({ maxLength: 12 });
 const bucket = fc.record({ name: bytes, rows: fc.array(fc.tuple(bytes, bytes), { maxLength: 5 }) });
 
 describe('the status hash', () => {
-  it('is the CRC-32C of the concatenated bucket names, keys and values', () => {
-    fc.assert(
+  it('is the CRC-32C of the concatenated bucket names, keys and values', async () => {
+    await fc.assert(
       fc.property(fc.array(bucket, { maxLength: 4 }), (buckets) => {
         const hash = new StatusHash();
         for (const { name, rows } of buckets) {

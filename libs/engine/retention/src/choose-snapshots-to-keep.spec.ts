@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Period, PERIODS, type RetentionRules } from '@etcd-kloset/kloset';
 import { chooseSnapshotsToKeep as chooseFromSorted } from './choose-snapshots-to-keep.ts';
 import { sampleSummary } from '@etcd-kloset/kloset/testing';
@@ -74,7 +74,7 @@ const zones = [
 ];
 
 describe('the retention rules', () => {
-  it('keep the same snapshots as a naive model, in every time zone and across daylight saving changes', () => {
+  it('keep the same snapshots as a naive model, in every time zone and across daylight saving changes', async () => {
     const time = fc.oneof(
       fc.date({ min: new Date('2019-01-01'), max: new Date('2026-12-31'), noInvalidDate: true }),
       // Nights on which clocks change.
@@ -90,7 +90,7 @@ describe('the retention rules', () => {
       yearly: count,
       timeZone: fc.constantFrom(...zones),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uniqueArray(time, { selector: Number, minLength: 1, maxLength: 40 }),
         rules,

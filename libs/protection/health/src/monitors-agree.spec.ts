@@ -19,7 +19,7 @@ import {
   SyntheticCluster,
 } from '@etcd-kloset/kloset/testing';
 import { applyForgetPlan, planForget, prune } from '@etcd-kloset/retention';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { recordBackupFailure } from './backup-failures.ts';
 import { toClusterEvidence } from './cluster-evidence.ts';
 import { readStoreStatus } from './cluster-state.ts';
@@ -262,7 +262,7 @@ describe('status, the units and the API', () => {
     );
     let continuedRounds = 0;
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.array(event, { minLength: 1, maxLength: 2 }), { minLength: 1, maxLength: 8 }),
         async (rounds) => {
           await createCluster();

@@ -1,5 +1,5 @@
 import { CronExpressionParser } from 'cron-parser';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { findLastDueTime, listNextDueTimes } from './cron-times.ts';
 import { listDueSnapshots } from './due-snapshot.ts';
 
@@ -91,10 +91,10 @@ const field = (most: number) =>
   );
 
 describe('due times', () => {
-  it.each(DAYS)('match the reference implementation: %s from %s', (timeZone, day) => {
+  it.each(DAYS)('match the reference implementation: %s from %s', async (timeZone, day) => {
     const watched = watchClock(timeZone, day);
     const [first, end] = [watched[0]!.time + DAY_MS / 4, watched.at(-1)!.time - DAY_MS / 4];
-    fc.assert(
+    await fc.assert(
       fc.property(
         field(59),
         field(23),

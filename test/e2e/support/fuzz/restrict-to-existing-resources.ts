@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FORMAT_VALUES } from '@etcd-kloset/api/testing';
 import { type Document, fetchOpenApiDocument, type Parameter, type Schema } from './document.ts';
 import { type FuzzSystem } from './fuzz-system.ts';
@@ -26,7 +26,7 @@ export async function restrictToExistingResources(
   seed = 1,
 ): Promise<Document> {
   const document = await fetchOpenApiDocument(fuzzed, (code) => !MALFORMED.includes(code));
-  replaceFormatsByValues(document, seed);
+  await replaceFormatsByValues(document, seed);
   for (const name of ['NewCluster', 'ClusterChange', 'ConnectionTest'])
     restrictClusterSchema(document, name, fuzzed.endpoints);
   // A patch may hold anything, so it must not bring in other endpoints.
@@ -63,15 +63,15 @@ function restrictClusterSchema({ components }: Document, name: string, endpoints
 
 const VALUES_PER_FORMAT = 10;
 
-function replaceFormatsByValues(part: unknown, seed: number): void {
+async function replaceFormatsByValues(part: unknown, seed: number): Promise<void> {
   if (typeof part !== 'object' || part === null) return;
   const schema = part as Schema;
   const [, values] = Object.entries(FORMAT_VALUES).find(([format]) => format === schema['format']) ?? [];
   if (values !== undefined) {
-    schema['enum'] = [...new Set(fc.sample(values.valid, { seed, numRuns: VALUES_PER_FORMAT }))];
+    schema['enum'] = [...new Set(await fc.sample(values.valid, { seed, numRuns: VALUES_PER_FORMAT }))];
     delete schema['format'];
   }
-  for (const child of Object.values(schema)) replaceFormatsByValues(child, seed);
+  for (const child of Object.values(schema)) await replaceFormatsByValues(child, seed);
 }
 
 /** Pairs of parameters that cannot be combined, which OpenAPI can say only in their descriptions. */

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { formatShellCommand, formatTable } from '@etcd-kloset/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fitText, measureTerminal } from './fit-text.ts';
 
 const fit = (text: string, width = 40): string => fitText(text, { text: width, table: width });
@@ -44,11 +44,11 @@ describe('text in a terminal', () => {
     ]);
   });
 
-  it('does not change what a pasted command receives', () => {
+  it('does not change what a pasted command receives', async () => {
     const word = fc.string({ unit: fc.constantFrom(...Array.from(`ab-- '"\\$()#|\n`)), maxLength: 14 });
-    const commands = fc
-      .sample(fc.array(word, { minLength: 6, maxLength: 12 }), 300)
-      .map((words) => formatShellCommand(['kubectl', ...words]));
+    const commands = (await fc.sample(fc.array(word, { minLength: 6, maxLength: 12 }), { numRuns: 300 })).map(
+      (words) => formatShellCommand(['kubectl', ...words]),
+    );
     const script = [
       ...commands,
       `kubectl $(echo one two three four five six seven) "$(echo "a  b" c d e f g h i j k l m)" a\\ b # the last words`,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { codeThrownBy } from '../spec-support/thrown-by.ts';
 import { inlinePage, craftLeafPage } from '../spec-support/craft-file.ts';
@@ -35,8 +35,8 @@ describe('LeafPage', () => {
     expect([page.isBucket(0), page.isBucket(1)]).toEqual([false, true]);
   });
 
-  it('reads a page that begins anywhere in memory', () => {
-    fc.assert(
+  it('reads a page that begins anywhere in memory', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: 20 }), (offset) => {
         const memory = new Uint8Array(offset + 1024);
         memory.set(craftLeafPage(rows)(9), offset);

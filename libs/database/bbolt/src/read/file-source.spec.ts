@@ -2,7 +2,7 @@ import { closeSync, ftruncateSync, mkdtempSync, openSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { BoltError } from '../bolt-error.ts';
 import { codeThrownBy } from '../spec-support/thrown-by.ts';
@@ -27,7 +27,7 @@ describe('createCachedFileSource', () => {
     rmSync(folder, { recursive: true });
   });
 
-  it('reads arbitrary ranges with any cache size', () => {
+  it('reads arbitrary ranges with any cache size', async () => {
     const sizes = fc.record({
       cacheBytes: fc.constantFrom(1, 64 * 1024, 4 * 1024 * 1024),
       readAheadBytes: fc.constantFrom(1, 40_000, 1024 * 1024),
@@ -41,7 +41,7 @@ describe('createCachedFileSource', () => {
       ),
       { minLength: 1, maxLength: 60 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(sizes, ranges, (options, reads) => {
         const source = createCachedFileSource(fd, SIZE, options);
         for (const { at, length } of reads) {

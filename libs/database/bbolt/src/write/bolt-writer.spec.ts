@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 import { toDataView } from '../format/bytes.ts';
 import { readPageHeader } from '../format/page-header.ts';
@@ -86,8 +86,8 @@ function expectValidPages(file: Uint8Array): void {
 }
 
 describe('a written file', () => {
-  it('contains exactly the buckets and rows that were given', () => {
-    fc.assert(
+  it('contains exactly the buckets and rows that were given', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...PAGE_SIZES), buckets, (pageSize, model) => {
         const file = writeFile(pageSize, model);
         expectValidPages(file);
@@ -334,9 +334,9 @@ describe('a second pass that differs from the plan', () => {
     expect(codeThrownBy(write)).toBe('bbolt.plan-mismatch');
   });
 
-  it('fails if the size of any one row differs', () => {
+  it('fails if the size of any one row differs', async () => {
     const rowAndSize = fc.record({ row: fc.nat({ max: 199 }), bytes: fc.nat({ max: 1200 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(rowAndSize, ({ row, bytes }) => {
         fc.pre(bytes !== a.rows[row]![1].length);
         expect(codeThrownBy(() => writePlanned(plan, [resized(a, row, bytes), b, c]))).toBe(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Alarm, type MemberStatus } from './member-types.ts';
 import { EtcdError } from './etcd-error.ts';
 import { type MemberView, rankMembers } from './rank-members.ts';
@@ -117,7 +117,7 @@ describe('the ranking of members', () => {
     ]);
   });
 
-  it('returns all members in an order that is independent of the input order', () => {
+  it('returns all members in an order that is independent of the input order', async () => {
     const arbitraryView = fc
       .record({
         id: fc.constantFrom('a1', 'b2', 'c3', 'd4', 'e5', 'f6'),
@@ -129,8 +129,8 @@ describe('the ranking of members', () => {
       })
       .map(({ id, answers, ...status }) => (answers ? view(id, status) : silent(id)));
     const views = fc.uniqueArray(arbitraryView, { selector: ({ member }) => member.id });
-    fc.assert(
-      fc.property(views, fc.infiniteStream(fc.nat()), (all, random) => {
+    await fc.assert(
+      fc.property(views, fc.iterator(fc.nat()), (all, random) => {
         const shuffled = all
           .map((each) => ({ each, at: random.next().value as number }))
           .sort((one, other) => one.at - other.at)

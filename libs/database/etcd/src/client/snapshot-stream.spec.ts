@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeMessage, type FieldValue } from './wire/protobuf.ts';
 import { CHECKSUM_BYTES, readSnapshot, SnapshotDecoder } from './snapshot-stream.ts';
 
@@ -35,8 +35,8 @@ describe('the decoder of a snapshot stream', () => {
     version: fc.constantFrom('', '3.6.0'),
   });
 
-  it('returns the same bytes and first message however the stream is split', () => {
-    fc.assert(
+  it('returns the same bytes and first message however the stream is split', async () => {
+    await fc.assert(
       fc.property(
         fc.array(message, { minLength: 1, maxLength: 6 }),
         fc.array(fc.integer({ min: 0, max: 40 }), { maxLength: 100 }),
@@ -104,8 +104,8 @@ describe('the decoder of a snapshot stream', () => {
     );
   });
 
-  it('either decodes arbitrary bytes or throws etcd.bad-response', () => {
-    fc.assert(
+  it('either decodes arbitrary bytes or throws etcd.bad-response', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
         try {
           decode([Buffer.concat([Buffer.from([0, 0, 0, 0, bytes.length]), bytes])]);

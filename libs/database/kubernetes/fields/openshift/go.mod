@@ -1,7 +1,7 @@
 // Writes OpenShift's objects with Go's own encoders, for the tests of the table.
 module etcd-kloset.example/libs/database/kubernetes/fields/openshift
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/openshift/api v0.0.0-20260805215214-cfb63858e9d7

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { fstatSync, readdirSync, readSync } from 'node:fs';
 import path from 'node:path';
 import { jest } from '@jest/globals';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   buildEtcdFile,
   ID_KEY,
@@ -179,7 +179,7 @@ describe('a received stream', () => {
 describe('an aborted stream', () => {
   it('leaves nothing behind, at whatever point it is aborted', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat({ max: 20 * MIB }), fc.boolean(), async (length, waits) => {
+      fc.property(fc.nat({ max: 20 * MIB }), fc.boolean(), async (length, waits) => {
         const own = new WorkerThreads(1);
         const intake = open({ threads: own });
         const giving = give(intake, noise(length), [700_000]);

@@ -1,5 +1,5 @@
 import { compress } from '@etcd-kloset/kloset';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { sampleSummary } from '@etcd-kloset/snapshot-io/testing';
 import { sampleDraft, sampleStoredChunk } from '../spec-support/sample-draft.ts';
 import { decodeDraft, encodeDraft } from './draft-codec.ts';
@@ -31,7 +31,7 @@ describe('a draft', () => {
     expect(again(empty).newestConfig).toBeUndefined();
   });
 
-  it('survives encoding and decoding with random content', () => {
+  it('survives encoding and decoding with random content', async () => {
     const number = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
     const chunk = fc.record({
       digest: fc.nat().map((n) => sampleStoredChunk(String(n)).digest),
@@ -81,7 +81,7 @@ describe('a draft', () => {
           })),
         }),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(drafts, (draft) => {
         expect(plain(again(draft))).toEqual(plain(draft));
       }),

@@ -6,7 +6,7 @@ import {
   issueWriterCredential,
   createOwnerRing,
 } from '@etcd-kloset/kloset';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decryptStaged,
   SnapshotOperationError,
@@ -64,8 +64,8 @@ describe('staged bytes', () => {
     retryable: true,
   }) as SnapshotOperationError;
 
-  it('decrypt to the original, however many parts were encrypted', () => {
-    fc.assert(
+  it('decrypt to the original, however many parts were encrypted', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 100 })), (parts) => {
         const plain = Buffer.concat(parts);
         const sealed = encryptStaged(key, aad, parts);

@@ -1,5 +1,5 @@
 import { tmpdir } from 'node:os';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type CompareOptions, compareViews } from './compare-views.ts';
 import { toKeyBounds, type KeyEntry, type KeyView } from './key-view.ts';
 
@@ -64,7 +64,7 @@ async function compareFakeViews(
   return { found, asked: [...a.asked, ...b.asked] };
 }
 
-const keys = fc.dictionary(
+const keys: fc.Arbitrary<Record<string, string>> = fc.dictionary(
   fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'),
   fc.constantFrom('', 'x', 'y', 'xx', 'x'.repeat(40)),
   {
@@ -78,7 +78,7 @@ it('a comparison of two views finds added, removed and changed keys with any mem
     bytesAtOnce: fc.constantFrom(0, 41, 1000),
   });
   await fc.assert(
-    fc.asyncProperty(keys, keys, limits, fc.boolean(), async (before, after, options, isLive) => {
+    fc.property(keys, keys, limits, fc.boolean(), async (before, after, options, isLive) => {
       const all = [...new Set([...Object.keys(before), ...Object.keys(after)])].sort();
       const differing = all.filter((key) => before[key] !== after[key]);
       const { found } = await compared(before, after, options, isLive);
@@ -121,7 +121,7 @@ it('a comparison with a snapshot finds the same differences on either side, with
   });
   const createView = fc.constantFrom(fakeSnapshotView, (values: Keys) => fakeView(values, true));
   await fc.assert(
-    fc.asyncProperty(keys, keys, options, createView, createView, async (before, after, limits, a, b) => {
+    fc.property(keys, keys, options, createView, createView, async (before, after, limits, a, b) => {
       const { found } = await compareFakeViews(a(before), b(after), limits);
       expect(found).toEqual((await compared(before, after)).found);
     }),

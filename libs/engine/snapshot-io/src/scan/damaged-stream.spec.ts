@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BoltError } from '@etcd-kloset/bbolt';
 import { expectMatchesPlainWalk, generateWrites } from '../testing/scan-assertions.ts';
 import { buildEtcdFile, readAllBucketsAndRows } from '../testing/etcd-file.ts';
@@ -29,7 +29,7 @@ describe('scanning a corrupt file', () => {
     return true;
   }
 
-  it('with flipped bits refuses to decode it or agrees with a plain walk', () => {
+  it('with flipped bits refuses to decode it or agrees with a plain walk', async () => {
     const flips = fc.array(
       fc.oneof(
         fc.nat({ max: file.length * 8 - 1 }),
@@ -41,7 +41,7 @@ describe('scanning a corrupt file', () => {
       { minLength: 1, maxLength: 4 },
     );
     const counts = { true: 0, false: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(flips, (bits) => {
         const damaged = Buffer.from(file);
         for (const bit of bits) damaged[bit >> 3]! ^= 1 << (bit & 7);
@@ -60,8 +60,8 @@ describe('scanning a corrupt file', () => {
     expect(expectRefusedOrCorrect(Buffer.concat([file, Buffer.alloc(50_000, 1)]))).toBe(true);
   });
 
-  it('refuses to decode random bytes', () => {
-    fc.assert(
+  it('refuses to decode random bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 500 }), (noise) => {
         expect(expectRefusedOrCorrect(Buffer.from(noise))).toBe(false);
         const page = Buffer.from(file);

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   requireDecoded,
   expectMatchesPlainWalk,
@@ -62,10 +62,10 @@ describe.each([4, 16, 64])('a database with pages of %d KiB', (pageKib) => {
     );
   });
 
-  it('yields the same result however the stream is sliced', () => {
+  it('yields the same result however the stream is sliced', async () => {
     const whole = listScannedRows(requireDecoded(scanInSlices(scratch, file).analysis), file);
     const slices = fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1, maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(slices, (sizes) => {
         // The first slice holds both meta pages.
         const { analysis, sha256 } = scanInSlices(scratch, file, [first, ...sizes.map((n) => n * 64 * KIB)]);
@@ -174,13 +174,13 @@ describe('pages that are not part of the tree', () => {
     return leaf;
   }
 
-  it('are ignored whatever they contain: old leaves, long leaves, partly reused leaves or noise', () => {
+  it('are ignored whatever they contain: old leaves, long leaves, partly reused leaves or noise', async () => {
     const next = createFixedRandom();
     const stale = fc.record({
       at: fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),
       what: fc.constantFrom('leaf', 'long', 'beyond', 'noise', 'branch', 'stranger'),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(stale, { minLength: 1, maxLength: 12 }), fc.boolean(), (all, small) => {
         const { file, from, to } = withFreePages(live);
         for (const { at, what } of all) {

@@ -56,7 +56,7 @@ export function trackMaster({
       const socket = openSocket(
         { ...targetAddress, family },
         host,
-        readTlsOptions && (() => ({ ...this.#options.tls, ...readTlsOptions() })),
+        readTlsOptions && (() => ({ ...(this.#options.tls as ConnectionOptions), ...readTlsOptions() })),
       );
       this.stream = socket;
       if (socket.errored !== null) this.firstError = socket.errored;

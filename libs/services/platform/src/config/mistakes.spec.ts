@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ConfigurationFolder } from './spec-support/configuration-folder.ts';
 
 let folder: ConfigurationFolder;
@@ -368,8 +368,8 @@ describe('any file content', () => {
   })).node;
   const file = fc.dictionary(fc.constantFrom(...sections), tree, { maxKeys: 6, noNullPrototype: true });
 
-  it('yields a configuration, or errors that contain no value', () => {
-    fc.assert(
+  it('yields a configuration, or errors that contain no value', async () => {
+    await fc.assert(
       fc.property(file, fc.boolean(), (value, quoted) => {
         const json = JSON.stringify(value);
         // Without quotes the text is often not valid YAML.

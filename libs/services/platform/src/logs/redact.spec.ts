@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { newApiKey } from '../auth/api-keys.ts';
 import { redact, REDACTED, withoutSecrets } from './redact.ts';
 
@@ -94,7 +94,7 @@ describe('redaction', () => {
     }
   });
 
-  it('returns plain data of bounded size for any input', () => {
+  it('returns plain data of bounded size for any input', async () => {
     const itself: Record<string, unknown> = { bytes: new Uint8Array(3), when: new Date(0), big: 2n ** 64n };
     itself.itself = itself;
     expect(redact(itself)).toEqual({
@@ -115,7 +115,7 @@ describe('redaction', () => {
     expect(JSON.stringify(redact([deep, wide, Array(5000).fill(0), 'x'.repeat(1e6)])).length).toBeLessThan(
       20_000,
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.object({ withBigInt: true, withMap: true, withSet: true, withDate: true }), (value) => {
         JSON.stringify(redact(value));
       }),

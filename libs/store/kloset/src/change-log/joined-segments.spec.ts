@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { openStorage } from '@etcd-kloset/storage';
 import { newStore } from '../testing/new-store.ts';
 import { damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
@@ -48,8 +48,8 @@ describe('a merged object', () => {
   });
   afterAll(() => rm(folder, { recursive: true }));
 
-  it('returns the segments that were merged into it', () => {
-    fc.assert(
+  it('returns the segments that were merged into it', async () => {
+    await fc.assert(
       fc.property(stretches, (all) => {
         const { id, parts } = buildMergedObject(cluster, all);
         const object = Buffer.concat(parts);
@@ -65,8 +65,8 @@ describe('a merged object', () => {
     );
   });
 
-  it('is refused if its headers are corrupt, or if it was renamed', () => {
-    fc.assert(
+  it('is refused if its headers are corrupt, or if it was renamed', async () => {
+    await fc.assert(
       fc.property(stretches, damages, (all, damage) => {
         const { id, parts } = buildMergedObject(cluster, all);
         const beginning = Buffer.concat(parts.slice(0, 2));

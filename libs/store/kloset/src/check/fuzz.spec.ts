@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isStorageError } from '@etcd-kloset/storage';
 import { KlosetStoreError } from '../errors.ts';
 import { encodeBlocksPayload, encodeBucketsPayload } from '../format/bucket-and-block-payloads.ts';
@@ -64,7 +64,7 @@ describe('a check of maliciously crafted objects', () => {
     }
   };
   const each = (numRuns: number, run: (mutate: Mutation) => Promise<void>) =>
-    fc.assert(fc.asyncProperty(mutation, run), { numRuns });
+    fc.assert(fc.property(mutation, run), { numRuns });
 
   it('survives any table', () =>
     each(10, async (mutate) => {
@@ -90,7 +90,7 @@ describe('a check of maliciously crafted objects', () => {
     };
     const kinds = fc.constantFrom<ChunkKind>('rows', 'buckets', 'blocks');
     return fc.assert(
-      fc.asyncProperty(kinds, mutation, fc.constantFrom('index', 'values'), async (kind, mutate, section) => {
+      fc.property(kinds, mutation, fc.constantFrom('index', 'values'), async (kind, mutate, section) => {
         const payload = payloads[kind];
         const chunk = await putChunk(base.cluster, kind, { ...payload, [section]: mutate(payload[section]) });
         await withSnapshot({ chunk: { kind, ...chunk } }, check);
@@ -103,7 +103,7 @@ describe('a check of maliciously crafted objects', () => {
   it('survives any summary, map and list of needed objects', () => {
     const parts = fc.constantFrom('summary', 'map', 'list', 'record');
     return fc.assert(
-      fc.asyncProperty(parts, mutation, async (part, mutate) => {
+      fc.property(parts, mutation, async (part, mutate) => {
         const id = newTimestampedId(new Date());
         const object = mutatedRecord(id, part, mutate);
         await putRaw(snapshotRecordName(base.cluster.id, id), object, check);

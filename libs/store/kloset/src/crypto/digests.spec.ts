@@ -1,5 +1,5 @@
 import { createHash, hkdfSync, randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   verifyAndStripChecksumTrailer,
   ROW_HASH_BYTES,
@@ -21,9 +21,9 @@ const expected = (row: Uint8Array): Buffer =>
   createHash('sha256').update(derived('row-hash')).update(row).digest().subarray(0, 16);
 
 describe('the keyed hash of a row', () => {
-  it('is the first half of SHA-256 over the derived key and the row, written at the given offset', () => {
+  it('is the first half of SHA-256 over the derived key and the row, written at the given offset', async () => {
     const hashRowInto = createRowHasher(idKey);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 400 }),
         fc.nat(30),
@@ -72,8 +72,8 @@ describe('the keyed hash of a row', () => {
 });
 
 describe('an object with a trailer', () => {
-  it('returns its body, however the parts were split', () => {
-    fc.assert(
+  it('returns its body, however the parts were split', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 100 }), { maxLength: 5 }), (parts) => {
         const object = Buffer.concat(appendChecksumTrailer(parts));
         expect(object).toHaveLength(Buffer.concat(parts).length + TRAILER_BYTES);

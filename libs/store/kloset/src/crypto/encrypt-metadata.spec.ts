@@ -1,5 +1,5 @@
 import { createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
 import { METADATA_OVERHEAD, decryptMetadata, encryptMetadata } from './encrypt-metadata.ts';
 import { encodeContext, type ObjectContext } from './object-context.ts';
@@ -25,8 +25,8 @@ const thrownError = (call: () => unknown): KlosetStoreError => {
 };
 
 describe('encrypted metadata', () => {
-  it('round-trips any content with an overhead of 48 bytes', () => {
-    fc.assert(
+  it('round-trips any content with an overhead of 48 bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 3000 }), (plain) => {
         const ciphertext = encryptMetadata({ key, context }, plain);
         expect(ciphertext).toHaveLength(plain.length + METADATA_OVERHEAD);

@@ -2,7 +2,7 @@ import { type webcrypto } from 'node:crypto';
 import { CipherSuite, DhkemX25519HkdfSha256, ExportOnly, HkdfSha256 } from '@hpke/core';
 import { XWing } from '@hpke/hybridkem-x-wing';
 import { ml_kem768_x25519 as noble } from '@noble/post-quantum/hybrid.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CHUNK_SUITE, createHpkeExporter } from './hpke-exporter.ts';
 import {
   expandXWingSeed,
@@ -73,7 +73,7 @@ describe('the HPKE exporter', () => {
     const bytes = fc.uint8Array({ maxLength: 100 });
 
     await fc.assert(
-      fc.asyncProperty(bytes, bytes, async (info, exporterContext) => {
+      fc.property(bytes, bytes, async (info, exporterContext) => {
         const ours = xWingEncapsulate(publicKey);
         const recipient = await suite.createRecipientContext({
           recipientKey: keys.privateKey,

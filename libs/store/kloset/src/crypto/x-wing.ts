@@ -172,7 +172,7 @@ function requireMlKemSupport(): void {
     throw new KlosetStoreError(
       'key.needs-newer-node',
       `This Node.js (${process.version}, OpenSSL ${process.versions.openssl}) does not support ML-KEM, which is needed to encrypt backups.`,
-      { advice: 'Use Node.js 24.8 or newer with OpenSSL 3.5, or the bundle of etcd-kloset.', cause: error },
+      { advice: 'Use Node.js 26 or newer with OpenSSL 3.5, or the bundle of etcd-kloset.', cause: error },
     );
   }
   hasMlKem = true;

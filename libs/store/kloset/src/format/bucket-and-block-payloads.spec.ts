@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
 import { captureErrorCode, damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import {
@@ -43,8 +43,8 @@ function testPayloadCodec<T>(
   decode: (index: Uint8Array, values: Uint8Array) => readonly T[],
   plain: (all: readonly T[]) => unknown,
 ): void {
-  it('buckets and blocks in a chunk round-trip unchanged', () => {
-    fc.assert(
+  it('buckets and blocks in a chunk round-trip unchanged', async () => {
+    await fc.assert(
       fc.property(any, (all) => {
         const { index, values } = encode(all);
         expect(plain(decode(index, values))).toEqual(plain(all));
@@ -52,9 +52,9 @@ function testPayloadCodec<T>(
     );
   });
 
-  it('buckets and blocks in a chunk fail only as malformed when they are corrupt', () => {
+  it('buckets and blocks in a chunk fail only as malformed when they are corrupt', async () => {
     let refused = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(any, damages, fc.boolean(), (all, damaged, inValues) => {
         const { index, values } = encode(all);
         const result = parseOrReject(() =>

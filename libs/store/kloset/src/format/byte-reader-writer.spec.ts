@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
 import { captureErrorCode, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import { ByteReader, ByteWriter } from './byte-reader-writer.ts';
@@ -30,8 +30,8 @@ function write(out: ByteWriter, [kind, value]: Item): void {
 const reader = (...content: number[]): ByteReader => new ByteReader(Uint8Array.from(content), 'a thing');
 
 describe('ByteWriter and ByteReader', () => {
-  it('round-trip every kind of value and consume all bytes', () => {
-    fc.assert(
+  it('round-trip every kind of value and consume all bytes', async () => {
+    await fc.assert(
       fc.property(fc.array(item, { maxLength: 20 }), fc.nat({ max: 40 }), (items, capacity) => {
         const out = new ByteWriter(capacity);
         for (const each of items) write(out, each);
@@ -62,8 +62,8 @@ describe('ByteWriter and ByteReader', () => {
 });
 
 describe('ByteReader on invalid input', () => {
-  it('throws only object.malformed and never reads past the end', () => {
-    fc.assert(
+  it('throws only object.malformed and never reads past the end', async () => {
+    await fc.assert(
       fc.property(fc.array(item, { maxLength: 8 }), fc.uint8Array({ maxLength: 30 }), (items, noise) => {
         const back = new ByteReader(noise, 'a thing');
         const result = parseOrReject(() => {

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { zstdCompressSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   compress,
   decompress,
@@ -9,8 +9,8 @@ import {
 } from './compress.ts';
 
 describe('compression', () => {
-  it('round-trips any input, including an empty one, at every level in use', () => {
-    fc.assert(
+  it('round-trips any input, including an empty one, at every level in use', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 2000 }),
         fc.constantFrom(undefined, 1, 3, 6, 9),
@@ -44,8 +44,8 @@ describe('compression', () => {
     expect(process.memoryUsage().rss - before).toBeLessThan(32 * 1024 * 1024);
   });
 
-  it('rejects input that is not a Zstandard frame', () => {
-    fc.assert(
+  it('rejects input that is not a Zstandard frame', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 50 }), (noise) => {
         expect(() => decompress(noise, 10)).toThrow();
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   chunkName,
   clusterPrefix,
@@ -77,8 +77,8 @@ const time = fc.date({
 });
 
 describe('the name of an object', () => {
-  it('parses back into its kind, cluster and id', () => {
-    fc.assert(
+  it('parses back into its kind, cluster and id', async () => {
+    await fc.assert(
       fc.property(
         hex(32),
         hex(64),
@@ -153,8 +153,8 @@ describe('the name of an object', () => {
 });
 
 describe('an id', () => {
-  it('sorts by time, to the millisecond', () => {
-    fc.assert(
+  it('sorts by time, to the millisecond', async () => {
+    await fc.assert(
       fc.property(time, time, (a, b) => {
         const [one, other] = [newTimestampedId(a), newTimestampedId(b)];
         if (a < b) expect(one < other).toBe(true);

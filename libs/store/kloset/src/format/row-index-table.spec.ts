@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
 import { captureErrorCode, damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import { buildRowColumns, type PlainRow, plainRows } from '../spec-support/plain-rows.ts';
@@ -59,8 +59,8 @@ function buildTable(rows: readonly PlainRow[], at: readonly number[]) {
 }
 
 describe('a table', () => {
-  it('round-trips the header of each section and all of its rows', () => {
-    fc.assert(
+  it('round-trips the header of each section and all of its rows', async () => {
+    await fc.assert(
       fc.property(plainRows, cuts, (rows, at) => {
         const { columns, bounds, sections, bytes } = buildTable(rows, at);
         const decoded = decodeTable(bytes);
@@ -76,8 +76,8 @@ describe('a table', () => {
     );
   });
 
-  it('can be built from unchanged sections of other tables', () => {
-    fc.assert(
+  it('can be built from unchanged sections of other tables', async () => {
+    await fc.assert(
       fc.property(plainRows, plainRows, cuts, (one, other, at) => {
         const sections = [
           ...decodeTable(buildTable(one, at).bytes),
@@ -111,9 +111,9 @@ describe('a corrupt table', () => {
     [9, 0],
   ]);
 
-  it('either fails as malformed or yields rows in revision order', () => {
+  it('either fails as malformed or yields rows in revision order', async () => {
     const counts = { refused: 0, read: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(plainRows, cuts, damages, (made, at, damaged) => {
         const result = parseOrReject(() =>
           decodeTable(damaged(buildTable(made, at).bytes)).map(decodeColumns),

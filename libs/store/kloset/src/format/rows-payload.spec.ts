@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
 import { captureErrorCode, damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import {
@@ -54,8 +54,8 @@ function rebuilt(index: Uint8Array, change: (columns: Uint8Array[]) => void, bas
 const text = (content: string): Buffer => Buffer.from(content);
 
 describe('rows in a chunk', () => {
-  it('round-trip exactly and are returned in revision order', () => {
-    fc.assert(
+  it('round-trip exactly and are returned in revision order', async () => {
+    await fc.assert(
       fc.property(plainRows, (rows) => expectRows(decoded(rows), rows)),
       { numRuns: 40 },
     );
@@ -107,8 +107,8 @@ describe('rows in a chunk', () => {
     });
   });
 
-  it('can be listed by key without their values', () => {
-    fc.assert(
+  it('can be listed by key without their values', async () => {
+    await fc.assert(
       fc.property(plainRows, (rows) => {
         const { index } = encodeRowsPayload(joinRows(rows));
         const listed = decodeRowsPayload(index, undefined);
@@ -143,9 +143,9 @@ describe('a corrupt chunk of rows', () => {
   ];
   const intact = encodeRowsPayload(joinRows(rows));
 
-  it('either fails as malformed or yields rows with consistent sizes', () => {
+  it('either fails as malformed or yields rows with consistent sizes', async () => {
     const counts = { refused: 0, read: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(damages, fc.boolean(), (damaged, inValues) => {
         const index = inValues ? intact.index : damaged(intact.index);
         const values = inValues ? damaged(intact.values) : intact.values;
@@ -167,8 +167,8 @@ describe('a corrupt chunk of rows', () => {
     expect(counts.read).toBeGreaterThan(5);
   });
 
-  it('fails as malformed when it consists of random bytes', () => {
-    fc.assert(
+  it('fails as malformed when it consists of random bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.uint8Array({ maxLength: 10 }), (index, values) => {
         const result = parseOrReject(() => decodeRowsPayload(index, values));
         if (result instanceof KlosetStoreError) expect(result.code).toBe('object.malformed');

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
 import { captureErrorCode, damages, parseOrReject } from '../spec-support/malformed-bytes.ts';
 import { ByteWriter } from './byte-reader-writer.ts';
@@ -83,8 +83,8 @@ const one = (live: Uint8Array | undefined): SnapshotMap => ({
 });
 
 describe('the map of a snapshot', () => {
-  it('round-trips, taking object sizes from the list of needed objects', () => {
-    fc.assert(
+  it('round-trips, taking object sizes from the list of needed objects', async () => {
+    await fc.assert(
       fc.property(map, (each) =>
         expect(plain(decodeSnapshotMap(encodeSnapshotMap(each, needs), needs))).toEqual(plain(each)),
       ),
@@ -96,9 +96,9 @@ describe('the map of a snapshot', () => {
     expect(() => encodeSnapshotMap({ ...one(undefined), tables: [tables[1]!] }, needs)).toThrow(RangeError);
   });
 
-  it('either fails as malformed or stays consistent when it is corrupt', () => {
+  it('either fails as malformed or stays consistent when it is corrupt', async () => {
     let refused = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(map, damages, (each, damaged) => {
         const result = parseOrReject(() => decodeSnapshotMap(damaged(encodeSnapshotMap(each, needs)), needs));
         if (!(result instanceof KlosetStoreError)) {

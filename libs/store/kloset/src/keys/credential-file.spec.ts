@@ -1,7 +1,7 @@
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { KlosetStoreError } from '../errors.ts';
 import { type Credential, issueMaintenanceCredential, issueWriterCredential } from './credential.ts';
 import {
@@ -50,9 +50,9 @@ describe.each(credentials)('the file of %s', (_who, credential) => {
     expect(text.split('\n')).toHaveLength(4);
   });
 
-  it('is rejected if it is truncated anywhere', () => {
+  it('is rejected if it is truncated anywhere', async () => {
     const line = keyLine(text);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(line.length - 1), (length) => {
         const { code } = parseError(line.slice(0, length));
         expect(['key.unreadable', 'key.wrong-kind']).toContain(code);
@@ -61,10 +61,10 @@ describe.each(credentials)('the file of %s', (_who, credential) => {
     expect(parseError(line.slice(0, -30)).message).toMatch(/truncated/);
   });
 
-  it('is rejected if any character of its key is changed', () => {
+  it('is rejected if any character of its key is changed', async () => {
     const line = keyLine(text);
     const start = line.indexOf(':') + 1;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: start, max: line.length - 1 }),
         fc.constantFrom('A', 'z'),

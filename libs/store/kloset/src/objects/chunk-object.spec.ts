@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { addEpoch, createMasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { CHUNK_KINDS, type ChunkKind, openChunk, encryptChunk } from './chunk-object.ts';
@@ -20,8 +20,8 @@ const HEAD = 26;
 const ENC = 1120;
 
 describe('a chunk', () => {
-  it('round-trips its kind and both sections, which can be decrypted in any order', () => {
-    fc.assert(
+  it('round-trips its kind and both sections, which can be decrypted in any order', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...CHUNK_KINDS),
         fc.uint8Array({ maxLength: 300 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { addEpoch, createMasterBundle, createOwnerRing } from '../keys/master-bundle.ts';
 import { createCredentialRing, issueWriterCredential } from '../keys/credential.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
@@ -12,8 +12,8 @@ import {
 import { compress } from '../format/compress.ts';
 
 describe('packed bytes', () => {
-  it('round-trip from one part or several', () => {
-    fc.assert(
+  it('round-trip from one part or several', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 4 }), (parts) => {
         expect(Buffer.concat([decompressWithSizePrefix(compressWithSizePrefix(parts), 'it')])).toEqual(
           Buffer.concat(parts),

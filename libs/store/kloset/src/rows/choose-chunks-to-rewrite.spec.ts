@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MEBIBYTE, POLICY, simulateHourlyBackups, type Cohort } from '../spec-support/simulated-store.ts';
 import { type ChunkUse } from './live-map.ts';
 import { chooseChunksToRewrite, YOUNG_MERGE_THRESHOLD } from './choose-chunks-to-rewrite.ts';
@@ -93,11 +93,11 @@ describe('the chunks to rewrite', () => {
     expect(chooseChunksToRewrite(uses, 0, POLICY, (digest) => digest !== '2')).toEqual([false, false, false]);
   });
 
-  it('always leave more than half of the stored data live', () => {
+  it('always leave more than half of the stored data live', async () => {
     const use = fc
       .tuple(fc.integer({ min: 1, max: 2 * FULL }), fc.double({ min: 0, max: 1, noNaN: true }))
       .map(([held, share]) => sampleChunkUse(held, Math.floor(held * share)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(use, { maxLength: 40 }), fc.nat({ max: FULL }), (uses, newBytes) => {
         const rewrite = chooseChunksToRewrite(uses, newBytes, POLICY);
         let live = newBytes;

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type RowChunk } from '../format/snapshot-map.ts';
 import { type TableSection } from '../format/row-index-table.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
@@ -89,7 +89,7 @@ const dealt = fc
 describe('the live rows of a snapshot', () => {
   it('are merged in revision order from overlapping chunks, each with its location', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         dealt,
         fc.integer({ min: 1, max: 4 }),
         fc.boolean(),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   CRC,
   FLAG_TOMBSTONE,
@@ -71,7 +71,7 @@ const someRows = fc
 describe('the rows that match the parent', () => {
   it('are those with the same revision and content that were live in the parent', async () => {
     await fc.assert(
-      fc.asyncProperty(someRows, someRows, async (before, after) => {
+      fc.property(someRows, someRows, async (before, after) => {
         const contents: StoredRow[][] = [[], [], []];
         const known = new Map<string, string>();
         for (const { chunk, ...row } of before) {

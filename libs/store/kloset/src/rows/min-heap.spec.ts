@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MinHeap } from './min-heap.ts';
 
 interface Thing {
@@ -12,8 +12,8 @@ const step = fc.oneof(
 );
 
 describe('MinHeap', () => {
-  it('returns its two smallest items while items are added, increased and removed', () => {
-    fc.assert(
+  it('returns its two smallest items while items are added, increased and removed', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const heap = new MinHeap<Thing>((a, b) => a.value < b.value);
         let model: Thing[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeRowsPayload } from '../format/rows-payload.ts';
 import { captureErrorCode } from '../spec-support/malformed-bytes.ts';
 import { joinRows, type PlainRow, plainRows, encodePutRow } from '../spec-support/plain-rows.ts';
@@ -44,9 +44,9 @@ function expected(rows: readonly AssignedRow[], { from = '', to }: KeyBounds) {
 }
 
 describe('iterateRowsByKey', () => {
-  it('yields the live rows of all chunks by key, then by revision', () => {
+  it('yields the live rows of all chunks by key, then by revision', async () => {
     const bounds = fc.constantFrom('', 'a', 'ab', '/registry/pods/default/web', '/s', 'ÿ').map(latin1OfText);
-    fc.assert(
+    await fc.assert(
       fc.property(dealt, bounds, fc.option(bounds, { nil: undefined }), (rows, from, to) => {
         const range = to === undefined ? { from } : { from, to };
         let before: string | undefined;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { chooseIndexesForSizeTieredMerge } from './choose-chunks-to-rewrite.ts';
 
 const FULL = 1 << 20;
@@ -6,13 +6,13 @@ const FULL = 1 << 20;
 const sizeTier = (size: number): number => Math.floor(Math.log(Math.max(1, size)) / Math.log(4) + 1e-9);
 
 describe('small chunks and tables', () => {
-  it('are merged by whole tiers of at least eight, and full items are never merged', () => {
+  it('are merged by whole tiers of at least eight, and full items are never merged', async () => {
     const size = fc.oneof(
       fc.nat({ max: 2 * FULL }),
       fc.nat({ max: 20 }),
       fc.nat({ max: 10 }).map((tier) => 4 ** tier),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(size, { maxLength: 80 }), (sizes) => {
         const merged = new Set(chooseIndexesForSizeTieredMerge(sizes, FULL));
         const tiers = new Map<number, number>();

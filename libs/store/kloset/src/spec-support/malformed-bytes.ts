@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isKlosetError } from '@etcd-kloset/errors';
 import { KlosetStoreError } from '../errors.ts';
 

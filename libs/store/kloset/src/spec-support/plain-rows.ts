@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { crc32c, writeKeyValue, writeRevisionKey } from '@etcd-kloset/mvcc';
 import { newRowColumns, type RowColumns } from '../format/row-index-table.ts';
 import { type RawRows } from '../format/rows-payload.ts';

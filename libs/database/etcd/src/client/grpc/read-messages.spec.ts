@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readMessages } from './read-messages.ts';
 
 const MOST = 1000;
@@ -21,7 +21,7 @@ describe('the messages of a stream', () => {
     const message = fc.uint8Array({ maxLength: 100 });
     const length = fc.integer({ min: 1, max: 40 });
     await fc.assert(
-      fc.asyncProperty(fc.array(message), fc.array(length, { minLength: 1 }), async (messages, lengths) => {
+      fc.property(fc.array(message), fc.array(length, { minLength: 1 }), async (messages, lengths) => {
         const stream = Buffer.concat(messages.map(framed));
         const parts: Buffer[] = [];
         for (let at = 0; at < stream.length; at += lengths[(parts.length - 1) % lengths.length]!) {

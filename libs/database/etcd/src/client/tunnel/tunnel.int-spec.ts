@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { Duplex, PassThrough } from 'node:stream';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { connectEtcd } from '../connect-etcd.ts';
 import { type Tunnel } from '../connection-settings.ts';
 import { parseEndpoint } from '../endpoint-address.ts';
@@ -125,7 +125,7 @@ await describeWith(requireEtcd(), 'a member behind a join job', () => {
     );
     const mixedCall = fc.tuple(fc.constantFrom(TXN.path, '/etcdserverpb.Maintenance/Alarm'), message);
     const statuses = new Set<number>();
-    for (const [path, request] of fc.sample(fc.oneof(anyCall, mixedCall), 3000))
+    for (const [path, request] of await fc.sample(fc.oneof(anyCall, mixedCall), { numRuns: 3000 }))
       statuses.add(await call(path, request));
     expect(statuses).toContain(GRPC.PERMISSION_DENIED);
     expect(await describeCluster()).toEqual(before);

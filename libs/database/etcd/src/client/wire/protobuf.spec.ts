@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EtcdError } from '../etcd-error.ts';
 import { encodeMessage, readFields, toSignedInt64 } from './protobuf.ts';
 
@@ -21,20 +21,20 @@ describe('the wire encoding', () => {
     expect(encodeMessage([[2, 'testing']]).toString('hex')).toBe('120774657374696e67');
   });
 
-  it('reads back every number and text that it wrote', () => {
+  it('reads back every number and text that it wrote', async () => {
     const value = fc.oneof(
       fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }),
       fc.string({ unit: 'binary', minLength: 1 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fieldNumber, value)), (fields) => {
         expect(decode(encodeMessage(fields))).toEqual(fields);
       }),
     );
   });
 
-  it('keeps the sign of 64-bit numbers', () => {
-    fc.assert(
+  it('keeps the sign of 64-bit numbers', async () => {
+    await fc.assert(
       fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (value) => {
         const [seen] = decode(encodeMessage([[3, value]]));
         expect(seen === undefined ? 0n : toSignedInt64(seen[1] as bigint)).toBe(value);
@@ -72,8 +72,8 @@ describe('the wire encoding', () => {
     },
   );
 
-  it('either decodes arbitrary bytes or throws etcd.bad-response', () => {
-    fc.assert(
+  it('either decodes arbitrary bytes or throws etcd.bad-response', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (message) => {
         try {
           decode(message);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** A random change that applies to input of any length. */
 export type Mutation = (bytes: Uint8Array) => Buffer;
