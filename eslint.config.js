@@ -267,6 +267,10 @@ export default tseslint.config(
         { allowNumber: true, allowBoolean: true, allowNever: true, allow: [{ name: ['URL'], from: 'lib' }] },
       ],
       '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_', varsIgnorePattern: '^_' }],
+      // An annotation documents a signature even where TypeScript could infer it.
+      '@typescript-eslint/no-unnecessary-type-annotations': 'off',
+      // A transform of Zod returns `z.NEVER` after it has added an issue.
+      '@typescript-eslint/no-unsafe-never': 'off',
       // The engine indexes byte arrays in hot loops whose bounds are already checked.
       '@typescript-eslint/no-non-null-assertion': 'off',
       '@typescript-eslint/no-confusing-void-expression': ['error', { ignoreArrowShorthand: true }],

@@ -151,7 +151,7 @@ async function renderPart({ files, values = {}, prefix }: Part): Promise<Map<str
     const template = path.basename(part.slice(0, end), '.yaml');
     const plain = replaceHelmReleaseNames(part.slice(end + 1), prefix);
     const objects = parseAllDocuments(plain).map((document) =>
-      removeHelmMetadata(document as Document).toString({ lineWidth: 0 }),
+      removeHelmMetadata(document).toString({ lineWidth: 0 }),
     );
     templates.set(template, [templates.get(template), ...objects].filter(Boolean).join('---\n'));
   }

@@ -227,7 +227,7 @@ await describeWith(buildKustomizations(), 'every pod for Kubernetes', (kustomiza
   });
 });
 
-function isService({ pod }: { readonly pod: Pod; readonly container?: Container }): boolean {
+function isService({ pod }: { readonly pod: Pod }): boolean {
   return pod.kind === 'Deployment';
 }
 

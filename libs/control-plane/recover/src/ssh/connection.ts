@@ -49,6 +49,7 @@ const SSH_FAILED = 255;
 const CLOSE_MS = 15_000;
 
 /** One ssh session, in which this program's agent runs as root. One session does everything, so ssh authenticates only once. */
+// eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- it types the calls of the host's agent
 export class SshConnection<Operations extends object> {
   /** The destination as the operator wrote it. */
   readonly name: string;

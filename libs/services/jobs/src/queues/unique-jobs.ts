@@ -36,7 +36,7 @@ export async function addUniqueJob<Name extends QueueName>(
     if ((await orRedisError(queue.remove(jobId))) === 0) return false;
   }
   const name = JOB_NAMES[kindOfQueue(queue.name as QueueName)];
-  await orRedisError((queue as JobQueue).add(name, data as never, { jobId }));
+  await orRedisError((queue as JobQueue).add(name, data, { jobId }));
   return true;
 }
 

@@ -64,7 +64,6 @@ export async function startTelemetry(
           .filter(({ dataPoints }) => dataPoints.length > 0)
           .map((metric) => ({ ...resourceMetrics, scopeMetrics: [{ scope, metrics: [metric] }] })),
       );
-      // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- the same enum, of another copy of the package
       return (await mapWithYields(parts, (part) => prometheusSerializer.serialize(part))).join('');
     },
     async shutdown() {
