@@ -33,8 +33,8 @@ const NEST_OPTIONAL = ['@nestjs/microservices', '@nestjs/websockets', 'class-*']
 export const WITH_COMMONJS = {
   banner: {
     js: [
-      "import { createRequire as __createRequire } from 'node:module';",
-      'const require = __createRequire(import.meta.url), __ownFile = import.meta.filename, __ownFolder = import.meta.dirname;',
+      "import { createRequire as __ownCreateRequire } from 'node:module';",
+      'const require = __ownCreateRequire(import.meta.url), __ownFile = import.meta.filename, __ownFolder = import.meta.dirname;',
     ].join('\n'),
   },
   define: { __filename: '__ownFile', __dirname: '__ownFolder' },
