@@ -222,8 +222,12 @@ function isExcused(facts: StoreFacts, { code, refusal }: Refused, kind: string):
   if (/imported file without any keys/.test(refusal) && kind === 'latest') return true;
   // A follower that was reverted with etcd cannot date its writes, so the store cannot order the two histories.
   if (/clock had stopped/.test(refusal)) return facts.hasRollback;
-  // The product cannot see how far a damaged object reached.
-  if (code === 'moment.doubtful') return facts.pieces.some(({ isIntact }) => !isIntact);
+  // The product cannot see how far a damaged object reached, nor can a copy that lacks it for that reason.
+  if (code === 'moment.doubtful') {
+    const sourcePieces = facts.world.inventory.list(facts.world.stores.primary);
+    const namedPieces = sourcePieces.filter(({ id }) => refusal.includes(`${id} is missing`));
+    return [...facts.pieces, ...namedPieces].some(({ isIntact }) => !isIntact);
+  }
   if (!/^(object|seal|storage)\.|^snapshot\.incomplete/.test(code)) return false;
   // The product must use an older snapshot once the damage is known.
   return facts.hasUncheckedDamage(SNAPSHOT_OBJECTS);
