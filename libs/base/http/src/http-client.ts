@@ -4,6 +4,7 @@ import { type LookupFunction, type Socket } from 'node:net';
 import { type Duplex } from 'node:stream';
 import { type ConnectionOptions, TLSSocket } from 'node:tls';
 import { HttpError } from './http-error.ts';
+import { allowPendingHandshake } from './pending-handshake.ts';
 import { type Environment, findProxy, type Proxy } from './proxy-settings.ts';
 import { openTunnel, proxyRefusedError, proxyUnreachableError, getTlsServerName } from './proxy-tunnel.ts';
 import { buildTlsContext } from './tls-context.ts';
@@ -52,7 +53,7 @@ class PreparingAgent extends https.Agent {
     options.prepareTlsConnection!()
       .then((preparedOptions) => super.createConnection({ ...options, ...preparedOptions }))
       .then(
-        (socket) => connected(null, socket!),
+        (socket) => connected(null, allowPendingHandshake(socket!)),
         (error: unknown) => connected(error as Error, undefined as never),
       );
   }

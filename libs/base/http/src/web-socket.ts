@@ -2,6 +2,7 @@ import { type IncomingMessage } from 'node:http';
 import { type Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { createWebSocketStream, WebSocket } from 'ws';
+import { allowPendingHandshake } from './pending-handshake.ts';
 import { findProxy, getBareHostname } from './proxy-settings.ts';
 import { getTlsServerName, openTunnel } from './proxy-tunnel.ts';
 import { buildTlsContext } from './tls-context.ts';
@@ -50,12 +51,14 @@ export async function openWebSocket(
     ...(proxied && {
       createConnection: () =>
         isTls
-          ? connectTls({
-              socket: proxied,
-              host: getBareHostname(url),
-              servername: getTlsServerName(url),
-              secureContext: loadSecureContext(),
-            })
+          ? allowPendingHandshake(
+              connectTls({
+                socket: proxied,
+                host: getBareHostname(url),
+                servername: getTlsServerName(url),
+                secureContext: loadSecureContext(),
+              }),
+            )
           : proxied,
     }),
   });

@@ -1,4 +1,5 @@
 import { type ClientRequest, type IncomingMessage } from 'node:http';
+import { allowPendingHandshake } from '@etcd-kloset/http/pending-handshake';
 import { type EndpointSettings } from './connection-settings.ts';
 import { startTls } from './dial.ts';
 import { type EndpointAddress } from './endpoint-address.ts';
@@ -43,7 +44,9 @@ export async function httpGet(
     const transport =
       tls === undefined
         ? socket
-        : startTls(socket, address, tls, { secureContext, ALPNProtocols: ['http/1.1'] });
+        : allowPendingHandshake(
+            startTls(socket, address, tls, { secureContext, ALPNProtocols: ['http/1.1'] }),
+          );
     return await readResponse(
       loadHttp().get({ host, port, path, createConnection: () => transport, signal: timeoutOrAbortSignal }),
     );
