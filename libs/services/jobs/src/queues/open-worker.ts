@@ -278,12 +278,13 @@ const GRACE_MS = 5000;
  * The job's lock then expires.
  */
 export async function drainWorker(worker: Worker, drainMs: number): Promise<void> {
-  // Pausing a closed worker would open its blocking connection again, and nothing would close that.
   if (worker.closing !== undefined) {
     await settlesWithin(worker.closing, GRACE_MS);
     return;
   }
   refuseNewJobs(worker);
+  // After a pause, BullMQ opens the blocking connection again, even if the worker has been closed meanwhile.
+  worker.getBackend().reconnectBlocking = () => Promise.resolve();
   // `pause` cancels the blocking fetch and waits until the running jobs have finished and their results are
   // saved.
   const pausePromise = worker.pause();
@@ -297,11 +298,6 @@ export async function drainWorker(worker: Worker, drainMs: number): Promise<void
     isIdle = await settlesWithin(pausePromise, GRACE_MS);
   }
   await settlesWithin(worker.close(!isIdle), GRACE_MS);
-  if (isIdle) return;
-  // If the last job finishes later, BullMQ reconnects. Close that connection too, or it would keep the
-  // process alive.
-  const disconnect = (): Promise<void> => worker.getBackend().disconnectBlocking(false);
-  void pausePromise.then(disconnect, disconnect).catch(() => undefined);
 }
 
 /**
