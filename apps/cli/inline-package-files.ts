@@ -42,12 +42,13 @@ export const inlinePackageFiles: Plugin = {
         `proto_loader_1.fromJSON)(${JSON.stringify(etcdProtoDefinition)}`,
       );
     });
-    // esbuild does not recognise this form of `require`. It would load a second copy of gRPC, whose classes the bundled one rejects.
+    // This package's own `require` would load a second copy of gRPC, whose classes the bundled one rejects. Its `import()`
+    // would get only a default export from the bundled one.
     bundle.onLoad(
       { filter: /otlp-grpc-exporter-base[\\/]dist[\\/][^\\/]+\.mjs$/ },
       async ({ path: file }) => ({
         contents: (await readFile(file, 'utf8')).replaceAll(
-          '__require("@grpc/grpc-js")',
+          /(\(\/\* @__PURE__ \*\/ __require\(\)\)|await import)\("@grpc\/grpc-js"\)/g,
           'require("@grpc/grpc-js")',
         ),
       }),

@@ -51,7 +51,7 @@ describe('the npm package of the CLI', () => {
     const licences = readFileSync(path.join(installed, 'apps/cli/dist/THIRD-PARTY-LICENSES.txt'), 'utf8');
     for (const name of ['commander', 'yaml', '@aws-sdk/client-s3', 'ssh2'])
       expect(licences).toMatch(new RegExp(`^${name} \\d`, 'm'));
-    const others = files.filter((file) => !/^package\/apps\/cli\/dist\/[\w-]+\.js$/.test(file));
+    const others = files.filter((file) => !/^package\/apps\/cli\/dist\/[\w.-]+\.js$/.test(file));
     expect(others.sort()).toEqual([
       'package/LICENSE',
       'package/README.md',

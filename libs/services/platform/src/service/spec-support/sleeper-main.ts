@@ -8,7 +8,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type BeforeApplicationShutdown, type DynamicModule } from '@nestjs/common';
 import { Worker } from 'bullmq';
 import { type Boot } from '../boot.ts';
-import { runService } from '../run-service.ts';
+
+// As in a service's entry, this must load before any bundle chunk that uses decorators.
+await import('reflect-metadata');
+const { runService } = await import('../run-service.ts');
 
 const mode = process.env.TEST_MODE;
 const woken = once(process, 'SIGUSR2');
