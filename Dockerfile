@@ -76,8 +76,8 @@ COPY . .
 RUN npm run build
 
 # The packages that the programs load at run time. This removes what is never loaded: TypeScript sources, source maps, the
-# compiler, native code for the Bare runtime, the browser part of the Azure client, and the code of bundled packages
-# (tools/build-services.ts), whose licences stay.
+# compiler, native code for the Bare runtime, the browser part and the Arrow parser of the Azure client, and the code of
+# bundled packages (tools/build-services.ts), whose licences stay.
 FROM packages AS modules
 RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund \
       --workspace=apps/api --workspace=apps/snapshot-worker --workspace=apps/chunk-worker \
@@ -85,7 +85,7 @@ RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund \
       --workspace=apps/controller --workspace=apps/embedded --workspace=apps/installer --workspace=apps/cli \
  && find . -path '*/node_modules/.bin' -prune -exec rm -rf {} + \
  && rm -rf node_modules/.package-lock.json node_modules/@etcd-kloset node_modules/node-linux-* \
-      node_modules/typescript node_modules/@types node_modules/@azure/msal-browser \
+      node_modules/typescript node_modules/@types node_modules/@azure/msal-browser node_modules/apache-arrow node_modules/flatbuffers \
  && find . -path '*/node_modules/*' -type f \( -name '*.ts' -o -name '*.mts' -o -name '*.cts' -o -name '*.map' -o -name '*.bare' \) -delete \
  && find node_modules/@nestjs node_modules/@kubernetes node_modules/@opentelemetry node_modules/rxjs node_modules/zod \
       -type f -name '*js' -delete
