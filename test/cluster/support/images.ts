@@ -8,7 +8,7 @@
 import { hash } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
-import { buildIntoCacheIfMissing, requireEtcd, run } from '@etcd-kloset/testing';
+import { buildIntoCacheIfMissing, getToolCacheFolder, requireEtcd, run } from '@etcd-kloset/testing';
 import { lastArgument, lineage, parseCopy } from '../../shipping/support/dockerfile.ts';
 import { listEtcdPrograms } from '../../shipping/support/etcd-programs.ts';
 import { inRepository, text } from '../../shipping/support/repository.ts';
@@ -132,8 +132,9 @@ async function addProgram(root: string, program: string, name = path.basename(pr
   const libraries = [...stdout.matchAll(/\s(\/\S+) \(0x/g)].map(([, library]) => library!);
   const libc = path.dirname(libraries.find((library) => library.endsWith('/libc.so.6'))!);
   for (const library of [...libraries, `${libc}/librt.so.1`]) {
-    // conda's programs look for their libraries in ../lib.
-    const target = /^\/(usr\/)?lib/.test(library) ? library : `/usr/local/lib/${path.basename(library)}`;
+    // conda's programs look for their libraries in ../lib. The image has no ld.so.cache, so the others go beside libc.
+    const folder = library.startsWith(getToolCacheFolder()) ? '/usr/local/lib' : libc;
+    const target = /^\/(usr\/)?lib/.test(library) ? library : `${folder}/${path.basename(library)}`;
     await run('install', ['-D', library, path.join(root, target)]);
   }
 }

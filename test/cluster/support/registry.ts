@@ -1,12 +1,12 @@
 import { copyFileSync } from 'node:fs';
 import path from 'node:path';
-import { run } from '@etcd-kloset/testing';
 import { type Hosts } from './hosts.ts';
+import { shareNode } from './share-node.ts';
 import { waitFor } from './wait.ts';
 
 /** Starts the registry on the workstation that all hosts use as their mirror. It has every image of the layers. */
 export async function startRegistry({ desk, share }: Hosts): Promise<void> {
-  await run('install', ['-D', process.execPath, path.join(share, 'bin/node')]);
+  await shareNode(share);
   copyFileSync(path.join(import.meta.dirname, 'registry-server.mjs'), path.join(share, 'registry.mjs'));
   await desk.sh(`for each in /opt/images/*.tar /opt/registry/*.tar; do
       folder=/var/registry/$(basename "$each"); mkdir -p "$folder"; tar -xf "$each" -C "$folder"

@@ -1,10 +1,10 @@
 /* The surroundings of the manual's pages for one cluster: a downloaded release, an empty bucket and a heartbeat service. */
-import path from 'node:path';
 import { run } from '@etcd-kloset/testing';
 import { inRepository } from '../../shipping/support/repository.ts';
 import { runInTerminal } from './chart-installation.ts';
 import { type Host, type ShellResult } from './hosts.ts';
 import { S3_CREDENTIALS, startLockedBucket } from './minio.ts';
+import { shareNode } from './share-node.ts';
 import { type TestCluster } from './test-cluster.ts';
 import { readCommands, startWorkstationServers } from './workstation.ts';
 
@@ -30,7 +30,7 @@ export async function prepareRelease(
       cwd: inRepository(),
     },
   );
-  await run('install', ['-D', process.execPath, path.join(hosts.share, 'bin/node')]);
+  await shareNode(hosts.share);
   await startLockedBucket(hosts, 'prod');
   await startWorkstationServers(hosts);
 }

@@ -7,6 +7,7 @@ import { installGateway, resolveApiName } from './gateway.ts';
 import { type Host, type Hosts } from './hosts.ts';
 import { buildProductImage, buildRedisImage } from './images.ts';
 import { S3_CREDENTIALS, S3_CREDENTIALS_FILE, startLockedBucket } from './minio.ts';
+import { shareNode } from './share-node.ts';
 import { type TestCluster } from './test-cluster.ts';
 
 /** The only changes to the manual's commands: its placeholders become the servers on the workstation. */
@@ -49,12 +50,8 @@ export async function prepareWorkstation(hosts: Hosts): Promise<void> {
   await run(process.execPath, ['apps/cli/bundle.ts', '--unpacked', '--output', share, process.arch], {
     cwd: inRepository(),
   });
-  const programs = {
-    node: process.execPath,
-    helm: (await provideTool('helm')).programs['helm']!,
-  };
-  for (const [name, file] of Object.entries(programs))
-    await run('install', ['-D', file, path.join(share, 'bin', name)]);
+  await shareNode(share);
+  await run('install', ['-D', (await provideTool('helm')).programs['helm']!, path.join(share, 'bin/helm')]);
 
   await desk.writeFile('.aws/credentials', S3_CREDENTIALS_FILE);
   await desk.sh('ln -s /share/etcd-kloset-*-linux-*/etcd-kloset /usr/local/bin/');
