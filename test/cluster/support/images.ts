@@ -60,6 +60,9 @@ export function buildProductImage(
       for (const source of sources)
         await run('cp', ['-al', path.join(await builder.stage(from!), source), path.join(root, target)]);
     }
+    // The stages have copied this release's launcher, which refuses the Node of an earlier one.
+    const launcher = 'apps/cli/bin/etcd-kloset.js';
+    await run('install', [path.join(repository, launcher), path.join(root, 'opt/etcd-kloset', launcher)]);
     return {
       Env: steps
         .filter(({ instruction }) => instruction === 'ENV')
