@@ -18,7 +18,7 @@ export interface JoinApi {
 
 const ADVICE = {
   unreachable: 'Check that this host reaches that address, which is `api.publicUrl` or --api.',
-  untrusted: 'For a private CA, set `ca` of the join key or SSL_CERT_FILE',
+  untrusted: 'For a private CA, set `ca` of the join key and apply the manifest again, or set SSL_CERT_FILE',
 };
 
 /** @param readKey is called for each request, so that a replaced join key needs no restart */

@@ -62,7 +62,11 @@ export function describeAttachmentSource(
   if (names.length > 0 && isFromAfterPoint(base, earlier, 'attachments', time))
     return { warnings: [describeLaterCopy('attached files', summary.id, names)], notes: [] };
   const differingNames = listDifferingAttachments(summary, base.summary);
-  const note = `the attached files come from snapshot ${summary.id}, from before the restore point. These differ in the later snapshot ${base.summary.id}: ${differingNames.join(', ')}`;
+  // A join job encrypts all files anew whenever it sends them, so their digests do not show which ones have changed.
+  const difference = [...summary.attachments, ...base.summary.attachments].some(({ encrypted }) => encrypted)
+    ? `The later snapshot ${base.summary.id} has another encrypted copy of them, which may differ`
+    : `These differ in the later snapshot ${base.summary.id}: ${differingNames.join(', ')}`;
+  const note = `the attached files come from snapshot ${summary.id}, from before the restore point. ${difference}`;
   return { warnings: [], notes: differingNames.length === 0 ? [] : [note] };
 }
 

@@ -46,7 +46,8 @@ function* applyClusterRules(cluster: ClusterEvidence, now: Date): Generator<Find
       code: 'cluster.left-out',
       since: cluster.droppedAt,
       cause: 'The cluster has disappeared from the configuration file, and has not been backed up since.',
-      remedy: 'Add the cluster to the configuration again, hand its name over to its join job, or retire it.',
+      remedy:
+        'Add the cluster to the configuration again, hand its name over to its join job, or retire it. If the chart backed it up with `kubeadm.enabled`, see docs/upgrading.md.',
     };
   if (cluster.refusedObject !== undefined)
     yield {
