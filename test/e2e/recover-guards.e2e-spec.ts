@@ -25,6 +25,8 @@ import { SimulatedHost } from './support/hosts/simulated-host.ts';
 const folder = temporaryFolder();
 const environment = installFakeSsh(folder);
 const KEY = '/registry/configmaps/default/a';
+/** Each Kubernetes cluster begins with the same row for this key. */
+const COMMON_KEY = '/registry/ranges/serviceips';
 const API_SERVER_POD = '/registry/pods/kube-system/kube-apiserver-cp1';
 const API_SERVER_MANIFEST = 'etc/kubernetes/manifests/kube-apiserver.yaml';
 const KUBELET_CONFIG = 'var/lib/kubelet/config.yaml';
@@ -89,10 +91,12 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
     await runJson(['init', owner[1]!, '--generate-identity', identity]);
     const staging = await startHost('stg-1');
     writeHostFile('etc/kubernetes/pki/ca.crt', 'the authority of staging\n', staging);
+    await staging.put(COMMON_KEY, 'empty');
     await staging.put(KEY, 'staging');
     await backUp(staging, 'staging');
     prod = await startHost('cp1');
     await staging.remove();
+    await prod.put(COMMON_KEY, 'empty');
     await prod.put('/registry/namespaces/default', 'never changed');
     await setKubernetesVersion('1.34.2');
     await prod.put(KEY, 'backed up');
@@ -142,10 +146,10 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
       for (const [command, difference] of [
         [words('latest', '--cluster', 'prod'), 'restores staging, not prod'],
         [['recover', '--store', otherStore, '--key-file', `${otherStore}.key`], 'uses the store'],
-        [words('--cluster', 'staging', '--revision', '1'), 'restores revision 2 from snapshot'],
+        [words('--cluster', 'staging', '--revision', '1'), 'restores revision 3 from snapshot'],
         [
           words('--cluster', 'staging', '--time', '2020-01-01T00:00:00Z'),
-          'restores revision 2 from snapshot',
+          'restores revision 3 from snapshot',
         ],
       ] as const) {
         const { code, stderr } = await runCommand([...command, ...where, '--yes'], environment);
@@ -160,6 +164,24 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
         await runJson(words('latest', '--cluster', 'prod', ...where, '--dry-run'), environment),
       ).toMatchObject({ leftBehind: [] });
     });
+  });
+
+  it("refuses another cluster's host among the cluster's own, before it gives any advice", async () => {
+    const other = await startHost('mgmt1');
+    try {
+      writeHostFile('etc/kubernetes/pki/ca.crt', 'another authority\n', other);
+      await other.put(COMMON_KEY, 'empty');
+      await other.put(KEY, 'management');
+      const hosts = ['--ssh', 'mgmt1,cp1', '--host-root', '.'];
+      const { code, stderr } = await recover('--cluster', 'prod', ...hosts, '--dry-run');
+      expect([code, stderr]).toEqual([
+        1,
+        expect.stringContaining('mgmt1 probably belongs to another cluster'),
+      ]);
+      expect(stderr).not.toContain('Diagnosis');
+    } finally {
+      await other.remove();
+    }
   });
 
   it('does not suggest a new store when the address is wrong', async () => {

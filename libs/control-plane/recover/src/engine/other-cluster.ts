@@ -55,6 +55,31 @@ export async function isBackupOfAnotherCluster(
 }
 
 /**
+ * Refuses a host of another cluster among the hosts of the snapshot's cluster, unless `--other-cluster` confirms it. The
+ * diagnosis would take its etcd for a member, and advise to join the others to it.
+ *
+ * @throws RecoverError `recover.other-cluster`
+ */
+export async function requireHostsOfOneCluster(
+  session: Session,
+  hosts: readonly MemberHost[],
+  snapshot: OpenedSnapshot,
+  attachedFiles: Pick<AttachedFiles, 'readHostFiles'>,
+): Promise<void> {
+  if (hosts.length === 1 || session.options.otherCluster === true) return;
+  for (const host of hosts) {
+    if (!(await isBackupOfAnotherCluster(session, [host], snapshot, attachedFiles))) continue;
+    throw new RecoverError(
+      'recover.other-cluster',
+      `${host.name} probably belongs to another cluster: it shares no member, certificate authority or data with snapshot ${snapshot.summary.id} of ${snapshot.summary.cluster}`,
+      {
+        advice: `Nothing was changed. Remove ${host.name} from --ssh. To replace its data, add --other-cluster.`,
+      },
+    );
+  }
+}
+
+/**
  * Refuses another cluster's backup, unless `--other-cluster` confirms it or only the plan is asked for.
  *
  * @returns the warning for the plan

@@ -43,7 +43,11 @@ import { chooseHostWithNewestData, formatHosts, inspectMembers, type MemberHost 
 import { readKubernetesData } from './kubernetes-data.ts';
 import { planMemberLeases } from './leases.ts';
 import { describeMissingMembers } from './missing-members.ts';
-import { isBackupOfAnotherCluster, requireConsentToOtherCluster } from './other-cluster.ts';
+import {
+  isBackupOfAnotherCluster,
+  requireConsentToOtherCluster,
+  requireHostsOfOneCluster,
+} from './other-cluster.ts';
 import {
   checkHostsAndCreateParticipants,
   requireAllHostsOrConsent,
@@ -91,11 +95,15 @@ export async function planRecovery(
     snapshot !== undefined && (await isBackupOfAnotherCluster(session, hosts, snapshot, attachedFiles));
   // Another cluster's snapshot says nothing about the members or the lost data of the cluster that is being recovered.
   const sameClusterSnapshot = isOtherCluster ? undefined : snapshot;
+  if (sameClusterSnapshot !== undefined)
+    await requireHostsOfOneCluster(session, hosts, sameClusterSnapshot, attachedFiles);
   const hostWithNewestData = chooseHostWithNewestData(hosts, sameClusterSnapshot?.summary);
   report.explain(formatHosts(session, hosts, snapshot?.summary, isOtherCluster));
   const isDataLost = hasLostData(hostWithNewestData.state, sameClusterSnapshot?.summary);
   listHostRemarks(session, connectedHosts, hostWithNewestData, isDataLost).forEach(report.explain);
   const otherClusterWarnings = isOtherCluster ? [requireConsentToOtherCluster(session, snapshot)] : [];
+  // The diagnosis can end the command before the plan's warnings are printed.
+  if (isOtherCluster) report.explain(`This etcd is probably not the cluster ${snapshot.summary.cluster}.`);
 
   const oldMembersByHost = await Promise.all(
     hosts.map(({ state, journal }) => findOldMembers(state, sameClusterSnapshot, journal)),

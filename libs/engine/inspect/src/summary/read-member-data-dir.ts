@@ -60,6 +60,8 @@ export interface MemberData {
 export type RowFingerprint = readonly [revision: number, crc: number];
 
 const FINGERPRINTED_ROWS = 500;
+/** Kubernetes gives these keys no UID, so unrelated clusters write the same rows. So does the deletion of a common key. */
+const KEYS_WITHOUT_UID = /^compact_rev_key$|\/ranges\/[a-z]+$/;
 
 /** Reads are retried because a running etcd may overwrite a page while it is being read. */
 const MAX_ATTEMPTS = 3;
@@ -179,16 +181,16 @@ function scanMemberDatabase(
       if (!findUserKey(value, 0, value.length, keyBounds) || keyBounds.keyStart === keyBounds.keyEnd)
         continue;
       const crc = crc32c(value, crc32c(key));
-      if (oldestRowFingerprints.length < FINGERPRINTED_ROWS) oldestRowFingerprints.push([revision, crc]);
       const versionTag = deriveVersionTag(crc);
       const userKey = value.subarray(keyBounds.keyStart, keyBounds.keyEnd);
-      liveKeys.addKeyVersion(
-        userKey,
-        revision,
-        readSubRevision(key, 0),
-        key.length === TOMBSTONE_KEY_SIZE,
-        versionTag,
-      );
+      const isDeletion = key.length === TOMBSTONE_KEY_SIZE;
+      if (
+        oldestRowFingerprints.length < FINGERPRINTED_ROWS &&
+        !isDeletion &&
+        !KEYS_WITHOUT_UID.test(decodeUtf8(userKey))
+      )
+        oldestRowFingerprints.push([revision, crc]);
+      liveKeys.addKeyVersion(userKey, revision, readSubRevision(key, 0), isDeletion, versionTag);
     }
   }
   return {
