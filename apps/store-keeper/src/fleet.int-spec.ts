@@ -385,6 +385,12 @@ await describeWith(requireRedis(), 'the maintenance of a fleet', (program) => {
       message: expect.stringContaining('2 of 10') as string,
     });
     hanging.until.resolve();
+    await advance(0);
+    // If the clock jumped while the worker was queueing jobs, those jobs ended before the next round began. That round
+    // then waits for their clusters' next turn.
+    const lastTurnMs = Math.max(...(await readNextTimesMs('check')));
+    while (Date.now() < lastTurnMs && (await lastRuns(getRedis(), 'main')).check === undefined)
+      await advance(HOUR_MS);
     await waitFor(async () => (await lastRuns(getRedis(), 'main')).check);
     expect((await lastRuns(getRedis(), 'main')).failed.check).toBeUndefined();
   });
