@@ -70,15 +70,16 @@ await describeWith(provideTool('helm'), 'a release', ({ programs }) => {
         expect(readFileSync(path.join(lib, file)).toString('hex', 0, 8)).toBe('cffaedfe0c000001');
     });
 
-    it('has an SBOM with Node and the bundled packages in their locked versions, but no development tools', () => {
-      const { components } = JSON.parse(
-        readFileSync(inRelease('etcd-kloset-VERSION-linux-x64.cdx.json'), 'utf8'),
-      ) as Sbom;
+    it('has an SBOM with Node and the bundled packages in their locked versions, but no development tools', async () => {
+      const archive = `etcd-kloset-${PRODUCT_VERSION}-linux-${process.arch}`;
+      await run('tar', ['-C', folder, '-xzf', inRelease(`${archive}.tar.gz`)]);
+      const bundledNode = await run(path.join(folder, archive, 'lib/node'), ['-p', 'process.versions.node']);
+      const { components } = JSON.parse(readFileSync(inRelease(`${archive}.cdx.json`), 'utf8')) as Sbom;
       const { packages } = JSON.parse(text('package-lock.json')) as {
         packages: Record<string, { version: string }>;
       };
       const versions = new Map(components.map(({ name, version }) => [name, version]));
-      expect(versions.get('Node.js')).toBe(process.versions.node);
+      expect(versions.get('Node.js')).toBe(bundledNode.stdout.trim());
       for (const name of ['commander', '@node-rs/crc32', 'ssh2'])
         expect(components).toContainEqual(
           expect.objectContaining({ name, version: packages[`node_modules/${name}`]!.version }),
