@@ -128,14 +128,15 @@ await describeWith(requirePrograms(), 'the forms of the console', (programs) => 
       expect(await restore.count()).toBe(0);
     }
     await page.reload();
+    await goTo(page, 'clusters/prod');
     await page.getByRole('combobox', { name: 'Restore point' }).selectOption('Point in time…');
-    const record = await bodyOf(
-      clientOf(api()).GET('/v1/snapshots/{snapshot}', { params: { path: { snapshot } } }),
-    );
-    await time.fill(new Date(Date.parse(record.time) + 1500).toISOString());
+    const { items } = await bodyOf(clientOf(api()).GET('/v1/snapshots'));
+    const oldest = items.at(-1)!;
+    await time.fill(oldest.time);
     await restore.click({ delay: 50 });
     await page.getByRole('heading', { name: 'Restore prod' }).waitFor();
-    expect(page.url()).toMatch(/time=20|recovery=20/);
+    // The link has the snapshot if the API resolves the time during the click.
+    expect(decodeURIComponent(page.url())).toMatch(new RegExp(`time=${oldest.time}|recovery=${oldest.id}`));
   });
 
   it('keep a search after a reload and after Back', async () => {
