@@ -20,11 +20,10 @@ import { useCluster } from './support/test-cluster.ts';
 import { fillPlaceholders, prepareForChart, prepareNode, readCommands } from './support/workstation.ts';
 
 const CHART_PAGE = 'docs/services/kubernetes.md';
-const [SAVE_VALUES, APPLY_VALUES, HELM_TEST] = readCommands(UPGRADE_PAGE, 'Upgrade the chart') as [
-  string,
-  string,
-  string,
-];
+const [SAVE_VALUES, APPLY_VALUES, HELM_TEST, LIST_POINTS] = readCommands(
+  UPGRADE_PAGE,
+  'Upgrade the chart',
+) as [string, string, string, string];
 const [UPGRADE_JOIN_JOB] = readCommands(UPGRADE_PAGE, 'Upgrade the join jobs') as [string];
 const [CREATE_KEY, HAND_OVER] = readCommands(UPGRADE_PAGE, 'Replace `kubeadm.enabled`') as [string, string];
 const TOLERATIONS = parse(/^ *(tolerations: .*)/m.exec(text(UPGRADE_PAGE))![1]!) as object;
@@ -168,6 +167,8 @@ describe('a chart installation of the previous release', () => {
     await writeAndAwaitChangeLogs('after-the-upgrade');
     await expectRestorePointsKept(before.restorePoints, runProgram);
     await steps.run('helm test', HELM_TEST);
+    const listing = await steps.run('list the restore points', CONNECT + LIST_POINTS);
+    for (const name of ['kubernetes', 'prod']) expect(listing).toContain(name);
     // The change log has a gap if etcd has compacted the revisions of the pause. The toleration replaces Redis's pod,
     // which has no volume, so a warning says that the team's queue may have missed events.
     await steps.waitFor(

@@ -97,7 +97,7 @@ await describeWith(requireRedis(), 'a management cluster that the chart backed u
     const job = new JoinJob(host, await readJoinVariables(system.apiUrl, key), 'kubernetes');
     await job.waitForLog('add-clusters.md');
     writeFileSync(path.join(home, 'job.log'), job.log);
-    const [handOver] = /^ *until JOIN_ID=[^]*?done\n.*\n/m.exec(text('docs/upgrading.md'))!;
+    const [handOver] = /^ *until JOIN_ID=[^]*?kloset -X PATCH .*(?= &&)/m.exec(text('docs/upgrading.md'))!;
     await runBlock(handOver.replace(/kubectl [^|]*/, 'cat ~/job.log '));
     await job.completeRound();
 
