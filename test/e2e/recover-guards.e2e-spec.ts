@@ -124,13 +124,14 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
       expect(await prod.get(KEY)).toBe('written since');
     });
 
-    it("refuses another cluster's backup despite --yes, and says so in a dry run", async () => {
+    it("refuses another cluster's backup despite --yes, also in a dry run", async () => {
       const finding = /probably another cluster's backup: .* of staging \(members stg-1\) shares no member/;
-      expect(await recover(...staging)).toMatchObject({
-        code: 1,
-        stderr: expect.stringMatching(finding) as string,
-      });
-      expect(await recover(...staging, '--dry-run')).toMatchObject({
+      for (const command of [staging, [...staging, '--dry-run']])
+        expect(await recover(...command)).toMatchObject({
+          code: 1,
+          stderr: expect.stringMatching(finding) as string,
+        });
+      expect(await recover(...staging, '--dry-run', '--other-cluster')).toMatchObject({
         code: 0,
         stderr: expect.stringMatching(finding) as string,
       });

@@ -80,7 +80,7 @@ export async function requireHostsOfOneCluster(
 }
 
 /**
- * Refuses another cluster's backup, unless `--other-cluster` confirms it or only the plan is asked for.
+ * Refuses another cluster's backup, unless `--other-cluster` confirms it.
  *
  * @returns the warning for the plan
  * @throws RecoverError `recover.other-cluster`
@@ -94,7 +94,6 @@ export function requireConsentToOtherCluster(
     `this is probably another cluster's backup: snapshot ${summary.id} of ${summary.cluster}` +
     `${memberNames.length === 0 ? '' : ` (members ${memberNames.join(', ')})`} shares no member, certificate authority or data with ${isLocal ? 'this host' : 'these hosts'}`;
   if (options.otherCluster === true) return otherClusterWarning;
-  if (options.dryRun === true) return `${otherClusterWarning}. It is restored only with --other-cluster`;
   throw new RecoverError('recover.other-cluster', otherClusterWarning, {
     advice: `Nothing was changed. Check --cluster, --store and the hosts. If you do mean ${summary.cluster}, add --other-cluster.`,
   });

@@ -102,8 +102,6 @@ export async function planRecovery(
   const isDataLost = hasLostData(hostWithNewestData.state, sameClusterSnapshot?.summary);
   listHostRemarks(session, connectedHosts, hostWithNewestData, isDataLost).forEach(report.explain);
   const otherClusterWarnings = isOtherCluster ? [requireConsentToOtherCluster(session, snapshot)] : [];
-  // The diagnosis can end the command before the plan's warnings are printed.
-  if (isOtherCluster) report.explain(`This etcd is probably not the cluster ${snapshot.summary.cluster}.`);
 
   const oldMembersByHost = await Promise.all(
     hosts.map(({ state, journal }) => findOldMembers(state, sameClusterSnapshot, journal)),
