@@ -166,7 +166,8 @@ describe('three kubeadm hosts that the chart backs up', () => {
   it('are replaced by blank hosts with only the recovery sheet, the owner key and the credentials of the store', async () => {
     const cluster = getCluster();
     const { desk, hosts } = cluster;
-    await runHelmTest(cluster);
+    // The previous test has replaced a kubelet, which can still be restarting its API server.
+    await waitFor('a backup of the old hosts', () => runHelmTest(cluster));
     await writeMarkerToChangeLog('after the last snapshot');
     await Promise.all(cluster.controlPlanes.map((host) => host.powerOff()));
     // One new host has the name and the address of an old one.
