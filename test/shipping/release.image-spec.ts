@@ -80,10 +80,10 @@ await describeWith(provideTool('helm'), 'a release', ({ programs }) => {
       };
       const versions = new Map(components.map(({ name, version }) => [name, version]));
       expect(versions.get('Node.js')).toBe(bundledNode.stdout.trim());
-      for (const name of ['commander', '@node-rs/crc32', 'ssh2'])
-        expect(components).toContainEqual(
-          expect.objectContaining({ name, version: packages[`node_modules/${name}`]!.version }),
-        );
+      for (const name of ['commander', '@node-rs/crc32', 'ssh2']) {
+        const { version } = packages[`apps/cli/node_modules/${name}`] ?? packages[`node_modules/${name}`]!;
+        expect(components).toContainEqual(expect.objectContaining({ name, version }));
+      }
       expect(versions.has('jest')).toBe(false);
     });
   });
