@@ -8,7 +8,7 @@ import {
 import { type KeyRing } from '../keys/key-ring.ts';
 import { type Cluster, listClusterObjects } from '../cluster/cluster-folder.ts';
 import { putReport } from '../markers/markers.ts';
-import { readLastCheckReport } from './check-reports.ts';
+import { computeDigestRangeToRead, isDigestInReadRange, readLastCheckReport } from './check-reports.ts';
 import { checkStore } from './check-store.ts';
 import { type CheckOptions } from './check-types.ts';
 import { damageObject, flipBit } from './testing/damage.ts';
@@ -22,6 +22,7 @@ const TEN_DAYS = { allWithinMs: 10 * DAY };
 let test: TestStore & { readonly storage: CountingStorage };
 let keeper: KeyRing;
 let one: Cluster;
+let two: Cluster;
 const snapshots: SnapshotParts[] = [];
 const undo: (() => Promise<void>)[] = [];
 
@@ -35,11 +36,11 @@ beforeAll(async () => {
       await putSnapshot(test, { cluster: 'one', chunks, kept, time: new Date(Date.UTC(2026, 0, 1, hour)) }),
     );
   }
-  await putSnapshot(test, {
+  ({ cluster: two } = await putSnapshot(test, {
     cluster: 'two',
     chunks: [sampleRows(2, 9)],
     time: new Date('2026-01-01T00:00:00Z'),
-  });
+  }));
   one = snapshots[0]!.cluster;
 });
 afterEach(async () => {
@@ -92,6 +93,15 @@ describe('a check that reads a share of the data', () => {
     }
     return Infinity;
   };
+  /** Digests are random, so the number of objects in a day's ninth of them differs from run to run. */
+  const countObjectsOfDay = async (number: number): Promise<number> => {
+    const share = computeDigestRangeToRead(TEN_DAYS.allWithinMs, day(number)(), undefined);
+    expect(share.width).toBe(Math.ceil(2 ** 32 / 9));
+    const listings = await Promise.all([one, two].map((cluster) => listClusterObjects(cluster)));
+    return listings
+      .flatMap(({ chunks, tables }) => [...chunks.keys(), ...tables.keys()])
+      .filter((digest) => isDigestInReadRange(share, digest)).length;
+  };
 
   it.each(['without a key', 'with a maintenance key', 'with all rows'])(
     'finds a flipped bit within the configured period, %s',
@@ -108,20 +118,18 @@ describe('a check that reads a share of the data', () => {
     await check({ ring: keeper, reads: TEN_DAYS, report: true, now: day(0) });
     const writer = createCredentialRing(issueWriterCredential(test.bundle));
     const { listed } = await check({ ring: writer, reads: TEN_DAYS, report: true, now: day(8) });
-    expect(listed.objects).toBeGreaterThan(7 * 3 - 8);
+    expect(7 * 3 - listed.objects).toBe(await countObjectsOfDay(8));
   });
 
   it('reads every object within the period, and only a small share each day', async () => {
     let read = 0;
-    const most = { objects: 0 };
     for (let at = 0; at < 9; at++) {
       const { listed } = await check({ ring: keeper, reads: TEN_DAYS, report: true, now: day(at) });
       const today = 7 * 3 - listed.objects;
+      expect(today).toBe(await countObjectsOfDay(at));
       read += today;
-      most.objects = Math.max(most.objects, today);
     }
     expect(read).toBe(7 * 3);
-    expect(most.objects).toBeLessThan(8);
     expect((await readLastCheckReport(one, await reports()))?.allReadSince).toBe(day(0)().toISOString());
   });
 });
