@@ -123,7 +123,7 @@ async function findLastRevisionMatchingStore(
     rowOverlap !== undefined && rowOverlap.olderRows > 0 && lastMatchingRevision === 1;
   return hasOnlyUnrelatedOldRows ||
     hasRaftIndexFallen(historyEnd, observed) ||
-    hasRevisionBumpAfter(observed.rows, historyEnd.revision)
+    findLastRevisionBump(observed.rows) > historyEnd.revision
     ? undefined
     : lastMatchingRevision;
 }
@@ -158,12 +158,7 @@ function hasRaftIndexFallen({ snapshot, revision }: HistoryEnd, observed: Observ
   );
 }
 
-/** A restore with a revision bump leaves a row without a value. */
-export function hasRevisionBumpAfter(rows: RowSequence | undefined, revision: number): boolean {
-  return findLastRevisionBump(rows) > revision;
-}
-
-/** The revision at which the last restore with a revision bump started the cluster, or 0. */
+/** The revision at which the last restore with a revision bump started the cluster, or 0. Such a restore leaves a row without a value. */
 export function findLastRevisionBump(rows: RowSequence | undefined): number {
   let revision = 0;
   for (const { f64, u32, count: rowCount } of rows?.batches() ?? [])

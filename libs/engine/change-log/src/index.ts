@@ -6,7 +6,6 @@ export { type DataLoss, findDataLoss, sharesClusterIdOrPeerUrl } from './data-lo
 export {
   detectTimeline,
   findLastRevisionBump,
-  hasRevisionBumpAfter,
   findCheckpoints,
   type ObservedState,
   type RowOverlap,

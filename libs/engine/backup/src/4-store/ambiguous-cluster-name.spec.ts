@@ -54,15 +54,21 @@ const rows = (name: string, from: number, to: number): Write[] =>
 /** The row that a restore with a revision bump leaves. It has no value at all. */
 const BUMP: Write = { main: 1000, key: '', value: '' };
 
-function buildFile(writes: readonly Write[]): Buffer {
+function buildFile(writes: readonly Write[], compactRevision?: number): Buffer {
   const key = writes.map((each) =>
     each === BUMP ? ([encodeRow(each)[0], Buffer.alloc(0)] as const) : encodeRow(each),
   );
-  return buildBboltFile({ ...OTHER_BUCKETS, key });
+  const meta = OTHER_BUCKETS['meta']!.map(([name, value]) =>
+    compactRevision !== undefined && String(name).endsWith('CompactRev')
+      ? ([name, encodeRow({ main: compactRevision, key: '', value: '' })[0]] as const)
+      : ([name, value] as const),
+  );
+  return buildBboltFile({ ...OTHER_BUCKETS, meta, key });
 }
 
 interface Backup {
   readonly minutesLater?: number;
+  readonly compactRevision?: number;
   /** Omits the count of keys, as releases up to 0.3 did. */
   readonly isOldRelease?: boolean;
   /** Makes it a backup of a live cluster, which detects rollbacks. */
@@ -78,7 +84,7 @@ const ON_PROD_HOST: Backup = {
 async function backUp(
   clusterId: string,
   writes: readonly Write[],
-  { isOldRelease, minutesLater = 10, members = [], readClusterRevision }: Backup = {},
+  { isOldRelease, minutesLater = 10, members = [], readClusterRevision, compactRevision }: Backup = {},
 ): Promise<SnapshotSummary> {
   minute += minutesLater;
   const time = new Date(STARTED_AT.getTime() + minute * 60_000);
@@ -87,7 +93,7 @@ async function backUp(
   const cluster = { ...test.cluster, store: { ...test.cluster.store, storage } };
   const warnings: string[] = [];
   const sink = createLocalSink(cluster, threads);
-  const { draft, loadTable } = await draftFile(cluster, scratch, buildFile(writes), sink, {
+  const { draft, loadTable } = await draftFile(cluster, scratch, buildFile(writes, compactRevision), sink, {
     startedAt: time,
     readClusterRevision,
     warnings,
@@ -363,6 +369,25 @@ describe('a name stays unambiguous', () => {
     if (lease !== 0n) await recordRestore(locks);
     const { lastUnambiguousId } = await backUp('restored', writes, live(writes[0]?.main ?? 1));
     expect(lastUnambiguousId).toBe(isLoss ? locks.id : undefined);
+  });
+
+  it.each([
+    [
+      'after a recovery whose rows have been rewritten and compacted since',
+      rows('prod', 1001, 1003),
+      1002,
+      false,
+    ],
+    ['only if the restored keys can have gone, unlike after a restore of an empty snapshot', [], 1000, true],
+    ['only if the restored keys can have gone, even after new writes', rows('new', 1001, 1003), 1000, true],
+  ])('%s', async (_, writes, compactRevision, isLoss) => {
+    const prod = await backUp('a', rows('prod', 10, 12), { readClusterRevision: () => Promise.resolve(11) });
+    await recordRestore(prod);
+    const { lastUnambiguousId } = await backUp('restored', [BUMP, ...writes], {
+      compactRevision,
+      readClusterRevision: () => Promise.resolve(1000 + writes.length),
+    });
+    expect(lastUnambiguousId).toBe(isLoss ? prod.id : undefined);
   });
 
   it('when all its rows have been rewritten and compacted since', async () => {

@@ -17,8 +17,8 @@ const MAX_RECORD_AGE_MS = 7 * 86_400_000;
 /** Each comparison reads the tables of a snapshot. */
 const MAX_RESTORES_COMPARED = 8;
 
-interface RestoredData extends Pick<Newcomer, 'revision' | 'compareRows'> {
-  readonly wasBumpedAfter: (revision: number) => boolean;
+interface RestoredData extends Pick<Newcomer, 'revision' | 'compactRevision' | 'compareRows'> {
+  readonly findLastRevisionBump: () => number;
 }
 
 export type RecordedRestore = Required<Pick<SnapshotSummary, 'restoredFrom' | 'restoredTo'>>;
@@ -49,12 +49,27 @@ export async function findRecordedRestore(
     const restoredRevision = revision ?? summary.revision;
     const overlap = data.revision < restoredRevision ? undefined : await data.compareRows(summary);
     if (overlap === undefined || (overlap.divergedRevision ?? Infinity) <= restoredRevision) continue;
-    // If all restored rows have been overwritten and compacted since, only the revision bump is left.
-    if (overlap.sharedRows > 0 || (overlap.olderRows === 0 && data.wasBumpedAfter(restoredRevision)))
+    if (
+      overlap.sharedRows > 0 ||
+      (overlap.olderRows === 0 && mayHaveLeftOnlyBump(data, summary, restoredRevision))
+    )
       return {
         restoredFrom: summary.id,
         restoredTo: { timeline: summary.etcd.timeline, revision: restoredRevision },
       };
   }
   return undefined;
+}
+
+/**
+ * A restore can leave only its revision bump if it ended the leases of all keys, or if etcd has compacted the restored rows
+ * since. Otherwise the bump belongs to a restore of other data.
+ */
+function mayHaveLeftOnlyBump(
+  data: RestoredData,
+  { keys }: SnapshotSummary,
+  restoredRevision: number,
+): boolean {
+  const bumpRevision = data.findLastRevisionBump();
+  return bumpRevision > restoredRevision && (keys?.durable === 0 || data.compactRevision > bumpRevision);
 }

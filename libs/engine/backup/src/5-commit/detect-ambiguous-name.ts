@@ -1,4 +1,4 @@
-import { hasRevisionBumpAfter, type HistoryEnd, type TimelineLink } from '@etcd-kloset/change-log';
+import { findLastRevisionBump, type HistoryEnd, type TimelineLink } from '@etcd-kloset/change-log';
 import { isNewClusterConfirmed, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { findRecordedRestore } from '../4-store/recorded-restores.ts';
 import {
@@ -58,7 +58,8 @@ export async function identifyCluster(
   const restoredData = {
     revision,
     compareRows: compareRowsIncludingChangeLog,
-    wasBumpedAfter: (earlierRevision: number) => hasRevisionBumpAfter(rowSequence, earlierRevision),
+    compactRevision,
+    findLastRevisionBump: () => findLastRevisionBump(rowSequence),
   };
   const newSnapshot: Newcomer = {
     etcd: snapshotMetadata.etcd,
