@@ -24,7 +24,7 @@ export { type FoundKeys, type KeyPage, type KeyWrite, type StoredKey } from './c
 export { getKeyAtIndex, readRangeInPages } from './client/range-pages.ts';
 export { findFullestMember, type RankedMember } from './client/rank-members.ts';
 export { serveMember } from './client/tunnel/serve-member.ts';
-export { collectAllGarbage } from './client/grpc/collect-garbage.ts';
+export { collectAllGarbage, collectGarbageBeforeAllocation } from './client/grpc/collect-garbage.ts';
 export { TunnelKey } from './client/tunnel/tunnel-keys.ts';
 export { isTooCostlyToWatch, tooFarBehindError } from './client/watch-limit.ts';
 export { type WatchedRevision } from './client/watch-member.ts';

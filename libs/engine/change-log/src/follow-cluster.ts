@@ -9,6 +9,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isKlosetError } from '@etcd-kloset/errors';
+import { collectGarbageBeforeAllocation } from '@etcd-kloset/etcd';
 import {
   type Cluster,
   findNewestSnapshot,
@@ -143,6 +144,7 @@ async function storeSegments(
           });
           keyEpochCheckedAtMs = Date.now();
         }
+        collectGarbageBeforeAllocation(rows.bytes.length);
         nextSegment.chain.previous = await writer.put(
           cluster,
           { description: segmentHeader, rows },

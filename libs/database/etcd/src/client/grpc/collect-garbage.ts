@@ -4,6 +4,7 @@ import { runInNewContext } from 'node:vm';
 
 /** V8 starts a full collection after 64 MB of new buffers, including the responses that are still being received. */
 const BYTES_PER_MINOR_COLLECTION = 16 * 1024 * 1024;
+const HUGE_BYTES = 32 * 1024 * 1024;
 
 let collect: NodeJS.GCFunction | undefined;
 let uncollectedBytes = 0;
@@ -11,6 +12,11 @@ let uncollectedBytes = 0;
 /** Runs a full collection that also returns the freed pages to the operating system. */
 export function collectAllGarbage(): void {
   loadCollector()({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+}
+
+/** Collects all garbage if the caller is about to allocate a huge buffer, so that the two do not add up in the peak memory. */
+export function collectGarbageBeforeAllocation(bytes: number): void {
+  if (bytes >= HUGE_BYTES) collectAllGarbage();
 }
 
 /** Counts a received buffer that is no longer needed. A cheap minor collection frees such buffers in time. */

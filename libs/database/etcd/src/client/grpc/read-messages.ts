@@ -1,11 +1,9 @@
 import { EtcdError } from '../etcd-error.ts';
 import { PREFIX_BYTES } from './call.ts';
-import { collectAllGarbage } from './collect-garbage.ts';
+import { collectGarbageBeforeAllocation } from './collect-garbage.ts';
 
 /** A message of this size spans several chunks of the stream, so it has a buffer of its own. */
 const LARGE_MESSAGE_BYTES = 1024 * 1024;
-/** Garbage is collected before a message of this size is read, so that the two do not add up in the peak memory. */
-const HUGE_MESSAGE_BYTES = 32 * 1024 * 1024;
 
 /**
  * Splits a gRPC response stream into messages. A message is copied only if it spans several chunks. The
@@ -36,7 +34,7 @@ export async function* readMessages(
       } else {
         const messageLength = parseLengthPrefix(lengthPrefix, maxBytes);
         if (offset + messageLength > receivedBuffer.length) {
-          if (messageLength >= HUGE_MESSAGE_BYTES) collectAllGarbage();
+          collectGarbageBeforeAllocation(messageLength);
           bufferBeingFilled = Buffer.allocUnsafeSlow(messageLength);
         } else {
           yield receivedBuffer.subarray(offset, offset + messageLength);
