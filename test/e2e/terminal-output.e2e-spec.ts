@@ -205,6 +205,14 @@ await describeWith(
         expect((await show('status', 1, variables)).text).toMatch(
           /etcd lost its data \(prod\).* Next[^:]*: Restore .* etcd-kloset recover .* etcd-kloset confirm .* --cluster prod$/,
         );
+        const [before, after] = (await show('snapshots', 0, variables)).screen
+          .trimEnd()
+          .split('\n')
+          .slice(-2);
+        expect([before, after]).toEqual([
+          expect.stringMatching(/ verified$/),
+          expect.stringMatching(/ verified +lacks earlier data$/),
+        ]);
       });
     });
 

@@ -89,7 +89,7 @@ function formatSnapshotTable(snapshots: readonly ListedSnapshot[], width: number
       ...(hasSnapshotFlags ? [{ title: 'STATE' }] : []),
       ...(hasLabels ? [{ title: 'LABELS' }] : []),
     ],
-    snapshots.map(({ summary, ...snapshotFlags }) => [
+    snapshots.map(({ summary, ...markers }) => [
       summary.id,
       summary.cluster,
       formatTime(summary.time),
@@ -99,17 +99,18 @@ function formatSnapshotTable(snapshots: readonly ListedSnapshot[], width: number
       formatBytes(summary.stream.bytes),
       formatBytes(summary.bytes.added),
       PROOF_LABELS[summary.proof],
-      ...(hasSnapshotFlags ? [formatSnapshotFlags(snapshotFlags)] : []),
+      ...(hasSnapshotFlags ? [formatSnapshotFlags({ summary, ...markers })] : []),
       ...(hasLabels ? [formatLabels(summary.labels)] : []),
     ]),
   );
 }
 
-function formatSnapshotFlags({
-  isPinned,
-  isIncomplete,
-}: Pick<ListedSnapshot, 'isPinned' | 'isIncomplete'>): string {
-  return [...(isPinned ? ['pinned'] : []), ...(isIncomplete ? ['incomplete'] : [])].join(', ');
+function formatSnapshotFlags({ summary, isPinned, isIncomplete }: ListedSnapshot): string {
+  return [
+    ...(isPinned ? ['pinned'] : []),
+    ...(isIncomplete ? ['incomplete'] : []),
+    ...(summary.lastUnambiguousId === undefined ? [] : ['lacks earlier data']),
+  ].join(', ');
 }
 
 export function formatLabels(labels: Readonly<Record<string, string>>): string {
