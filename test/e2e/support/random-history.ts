@@ -105,14 +105,18 @@ export class RandomHistory {
       const warnsOfRollback = /had another history by/.test(stderr);
       const rollback = this.#rollbacks.find(({ fromMs, untilMs }) => fromMs <= timeMs && timeMs <= untilMs);
       if (warnsOfRollback && rollback?.earlierValues.includes(stdout) === true) continue;
+      const statedMs = Number(/or up to ([\d.]+) s earlier/.exec(stderr)?.[1] ?? 0) * 1000;
+      // The period that the command states can begin before a rollback.
+      const wasCurrentInStatedPeriod = this.#states.some(
+        ({ value, fromMs, untilMs }) => value === stdout && fromMs <= timeMs && untilMs >= timeMs - statedMs,
+      );
       const ancestors = lineage(state);
       const found = ancestors.findIndex(({ value }) => value === stdout);
-      const statedSeconds = /or up to ([\d.]+) s earlier/.exec(stderr)?.[1] ?? 0;
+      if (found === -1 && wasCurrentInStatedPeriod) continue;
       const isExplained =
         found === 0 ||
         /the follower has not stored that yet/.test(stderr) ||
-        (found > 0 &&
-          timeMs - ancestors[found - 1]!.fromMs < Number(statedSeconds) * 1000 + UNNOTICED_DELAY_MS);
+        (found > 0 && timeMs - ancestors[found - 1]!.fromMs < statedMs + UNNOTICED_DELAY_MS);
       if (found === -1 || !isExplained) throw new Error(`The wrong state ${context}`);
       if (found === 0) exact++;
     }
