@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import {
   backupsQueue,
+  claimRunning,
   connectRedis,
   drainWorker,
   type JobQueue,
@@ -44,8 +45,7 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
   });
   afterEach(() => telemetry.shutdown());
 
-  /** Runs a job, then finalizes it concurrently as two replicas would, and once more later. */
-  async function settleTwice(work: () => BackupResult, doubtfulResult?: BackupResult): Promise<string> {
+  async function runJob(work: () => BackupResult, doubtfulResult?: BackupResult) {
     const backup = randomUUID();
     const data = {
       ...({ version: 1, backup, cluster: 'prod', store: 'main', step: 'read', trigger: 'schedule' } as const),
@@ -62,7 +62,12 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
     await drainWorker(worker, 0);
     const job = (await queue.getJob(backup))!;
     const staging = { endAttempt: () => Promise.resolve() };
-    const parts = { redis, staging, metrics: telemetry.metrics, log };
+    return { backup, job, state, parts: { redis, staging, metrics: telemetry.metrics, log } };
+  }
+
+  /** Runs a job, then finalizes it concurrently as two replicas would, and once more later. */
+  async function settleTwice(work: () => BackupResult, doubtfulResult?: BackupResult): Promise<string> {
+    const { backup, job, state, parts } = await runJob(work, doubtfulResult);
     await Promise.all([finalizeBackup(parts, queue, job, state), finalizeBackup(parts, queue, job, state)]);
     await finalizeBackup(parts, queue, job, state);
     return backup;
@@ -95,6 +100,25 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
         duration_ms: 5,
       }),
     ]);
+  });
+
+  it('has released its cluster by the time it is marked as finalized, because no replica looks at it again', async () => {
+    const { backup, job, state, parts } = await runJob(() => sampleBackupResult('prod', SNAPSHOT, 'proven'));
+    await claimRunning(redis, {
+      store: 'main',
+      cluster: 'prod',
+      backup,
+      isAlive: () => Promise.resolve(false),
+    });
+    // The replica logs the backup right after it has set the marker.
+    const dyingLog = {
+      ...log,
+      info: (): never => {
+        throw new Error('the replica has died');
+      },
+    };
+    await expect(finalizeBackup({ ...parts, log: dyingLog }, queue, job, state)).rejects.toThrow('has died');
+    expect(await redis.client.get(keys.running(redis.prefix, 'main', 'prod'))).toBeNull();
   });
 
   it('is counted as failed, but not recorded as a second problem, if its snapshot is doubtful', async () => {

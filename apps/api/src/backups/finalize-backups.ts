@@ -144,12 +144,12 @@ export async function finalizeBackup(
     });
   }
   await Promise.all([emitEventsOnce(redis, events), addClusterJob(redis, queue, job.data)]);
-  // If this replica dies after the marker, `startUnblockedBackups` and the sweep of the staging area do the rest.
+  await new ClusterBackupQueue(redis, queue, job.data).startNextIfReady();
+  // If this replica dies after the marker, the sweep of the staging area does the rest.
   if (await markFinalized(redis, backupId)) {
     if (error === undefined) logAndCountCommitted(context, job.data, result);
     else logAndCountFailed(context, job.data, error, result);
   }
-  await new ClusterBackupQueue(redis, queue, job.data).startNextIfReady();
   if (attempt !== undefined) await staging.endAttempt(backupId, attempt);
 }
 
