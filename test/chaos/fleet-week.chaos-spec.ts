@@ -1,4 +1,5 @@
 import { type components } from '@etcd-kloset/client';
+import { backupsQueue } from '@etcd-kloset/jobs/internal';
 import { type ServiceName } from '@etcd-kloset/platform';
 import { describeWith, needs, requireEtcd, requireRedis, TcpProxy } from '@etcd-kloset/testing';
 import { DAY_MS } from '@etcd-kloset/timing';
@@ -146,10 +147,16 @@ async function wakeScheduler(): Promise<void> {
   await site.call('PATCH', '/v1/clusters/steady', { labels });
 }
 
+/** A worker waits for a delayed job in real time too, so after a jump that job would look unserved. BullMQ's marker wakes the worker. */
+async function wakeSnapshotWorker(): Promise<void> {
+  const { client, prefix } = site.system.redis;
+  await client.zadd(`${prefix}:${backupsQueue('main')}:marker`, 0, '0');
+}
+
 async function passMinute(): Promise<void> {
   await site.awaitRound();
   await site.jump(MINUTE_MS);
-  await wakeScheduler();
+  await Promise.all([wakeScheduler(), wakeSnapshotWorker()]);
 }
 
 /**
