@@ -101,6 +101,8 @@ async function makeAuthority(folder: string, name: string, issuer?: string): Pro
     '-key',
     caKeyPath,
     ...subjectAndExpiryArgs,
+    // Python rejects a CA without this extension.
+    ...['-addext', 'keyUsage=critical,digitalSignature,keyCertSign,cRLSign'],
     ...(issuer === undefined ? [] : ['-CA', `${folder}/${issuer}.crt`, '-CAkey', `${folder}/${issuer}.key`]),
     '-out',
     `${folder}/${name}.crt`,
