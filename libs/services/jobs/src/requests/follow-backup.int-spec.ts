@@ -306,6 +306,14 @@ await describeWith(requireRedis(), 'following a backup request', (program) => {
     }
   });
 
+  it('follows the backup that the request job names, if Redis lost only the state of the request', async () => {
+    serve();
+    const { request } = await ask('prod');
+    const result = await waitForBackup(redis, request);
+    await redis.client.del(keys.request(redis.prefix, request));
+    expect(await waitForBackup(redis, request)).toEqual(result);
+  });
+
   it('throws the failure of a request job that could not be processed', async () => {
     const worker = openWorker(redis, REQUESTS_QUEUE, () => {
       throw new JobsError('job.invalid', 'It cannot be read.');

@@ -94,11 +94,17 @@ export async function lookUpRequest(redis: RedisHandle, requestId: string): Prom
   if (job?.state === 'failed')
     return { is: 'stuck', failure: (await readJobFailure(redis, job)) ?? NO_REASON };
   if (job?.state === 'open') return { is: 'waiting', at: job.timestamp };
-  // The state is written before the job completes, so read it again in case that happened between the two
-  // reads. If it is still missing, Redis lost its last writes in a crash, including the backup job.
+  // The state is written before the job completes, so read it again in case that happened between the two reads.
   const rereadState = await readRequestState(redis, requestId);
-  return rereadState === undefined ? { is: 'unknown' } : toRequestOutcome(rereadState);
+  if (rereadState !== undefined) return toRequestOutcome(rereadState);
+  // Redis has lost the state in a crash, but the backup that the job's result names may have survived.
+  const { data: assignment } = assignmentSchema.safeParse(job?.returnvalue);
+  return job === undefined || assignment === undefined
+    ? { is: 'unknown' }
+    : { is: 'accepted', at: job.timestamp, ...assignment, source: redis.source };
 }
+
+const assignmentSchema = z.object({ backup: uuid, store: storeName });
 
 function toRequestOutcome(state: RequestState): RequestOutcome {
   const requestedAtMs = Date.parse(state.at);

@@ -50,13 +50,13 @@ export class FakeService {
     await this.#backups.close();
   }
 
-  async #dispatch(request: string, cluster: string): Promise<void> {
+  async #dispatch(request: string, cluster: string): Promise<object | 'refused'> {
     const at = new Date().toISOString();
     if (cluster.startsWith('no-')) {
       const error = { code: 'cluster.unknown', message: `Nobody knows ${cluster}.`, advice: 'Register it.' };
       await writeRequestState(this.#redis, { state: 'refused', request, cluster, at, error });
       if (this.#emitsEvents) await emitOnce(this.#redis, 'request.refused', { request, cluster, error });
-      return;
+      return 'refused';
     }
     const trigger = 'queue';
     const backup = this.#running.get(cluster) ?? request;
@@ -87,6 +87,7 @@ export class FakeService {
     } finally {
       reported.resolve(undefined);
     }
+    return { backup, store: STORE, joined };
   }
 
   async #backUp(backup: string, cluster: string): Promise<BackupResult> {
