@@ -64,6 +64,11 @@ export async function expectOnlyNeededKept(
   const timely = stored.filter(
     (_, index) => arrivalsMs[index]! - Math.min(...arrivalsMs.slice(index)) <= HOUR_MS,
   );
+  // After a recovery, the follower may take a snapshot seconds after the scheduled one. It does not displace that one.
+  const withoutRepetitions = stored.filter(
+    ({ id, timeMs }, index) =>
+      promises.requests.has(id) || timeMs - (stored[index - 1]?.timeMs ?? 0) > 60_000,
+  );
   const locksBefore = new Map(
     [...store.storage.objects.values()].map((each) => [each, +(each.lockedUntil ?? 0)]),
   );
@@ -75,7 +80,7 @@ export async function expectOnlyNeededKept(
       listedBefore.findLast((id) => +parseIdTime(id) <= startMs) ?? listedBefore[0]!,
     );
     const permittedIds = new Set(
-      [stored, timely].flatMap((each) => [...promises.listPermittedIds(each, policy)]),
+      [stored, timely, withoutRepetitions].flatMap((each) => [...promises.listPermittedIds(each, policy)]),
     );
     return (name) => {
       const id = name.split('/').at(-1)!;
