@@ -147,7 +147,7 @@ async function wakeScheduler(): Promise<void> {
   await site.call('PATCH', '/v1/clusters/steady', { labels });
 }
 
-/** A worker waits for a delayed job in real time too, so after a jump that job would look unserved. BullMQ's marker wakes the worker. */
+/** The worker sleeps in real time, so it would miss a job that a jump of the clock makes due. Writing BullMQ's marker key wakes it. */
 async function wakeSnapshotWorker(): Promise<void> {
   const { client, prefix } = site.system.redis;
   await client.zadd(`${prefix}:${backupsQueue('main')}:marker`, 0, '0');

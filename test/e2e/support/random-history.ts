@@ -106,7 +106,7 @@ export class RandomHistory {
       const rollback = this.#rollbacks.find(({ fromMs, untilMs }) => fromMs <= timeMs && timeMs <= untilMs);
       if (warnsOfRollback && rollback?.earlierValues.includes(stdout) === true) continue;
       const statedMs = Number(/or up to ([\d.]+) s earlier/.exec(stderr)?.[1] ?? 0) * 1000;
-      // The period that the command states can begin before a rollback.
+      // The command may answer with a state of a few seconds earlier, and a rollback may have undone that state since.
       const wasCurrentInStatedPeriod = this.#states.some(
         ({ value, fromMs, untilMs }) => value === stdout && fromMs <= timeMs && untilMs >= timeMs - statedMs,
       );

@@ -64,7 +64,7 @@ export async function expectOnlyNeededKept(
   const timely = stored.filter(
     (_, index) => arrivalsMs[index]! - Math.min(...arrivalsMs.slice(index)) <= HOUR_MS,
   );
-  // After a recovery, the follower may take a snapshot seconds after the scheduled one. It does not displace that one.
+  // After a recovery, the follower may take a snapshot seconds after the scheduled one. Retention may keep both.
   const withoutRepetitions = stored.filter(
     ({ id, timeMs }, index) =>
       promises.requests.has(id) || timeMs - (stored[index - 1]?.timeMs ?? 0) > 60_000,

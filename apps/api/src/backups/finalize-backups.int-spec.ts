@@ -110,7 +110,7 @@ await describeWith(requireRedis(), 'a finished backup', (program) => {
       backup,
       isAlive: () => Promise.resolve(false),
     });
-    // The replica logs the backup right after it has set the marker.
+    // `finalizeBackup` logs right after it has marked the backup as finalized, so this logger simulates a crash at that point.
     const dyingLog = {
       ...log,
       info: (): never => {

@@ -145,7 +145,7 @@ export async function finalizeBackup(
   }
   await Promise.all([emitEventsOnce(redis, events), addClusterJob(redis, queue, job.data)]);
   await new ClusterBackupQueue(redis, queue, job.data).startNextIfReady();
-  // If this replica dies after the marker, the sweep of the staging area does the rest.
+  // No replica repeats this function for a finalized backup. If this one dies below, the periodic sweep frees the staged chunks.
   if (await markFinalized(redis, backupId)) {
     if (error === undefined) logAndCountCommitted(context, job.data, result);
     else logAndCountFailed(context, job.data, error, result);

@@ -158,7 +158,7 @@ function hasRaftIndexFallen({ snapshot, revision }: HistoryEnd, observed: Observ
   );
 }
 
-/** The revision at which the last restore with a revision bump started the cluster, or 0. Such a restore leaves a row without a value. */
+/** Returns the revision of the last `--bump-revision` restore, or 0. etcdutl writes a row without a value at that revision. */
 export function findLastRevisionBump(rows: RowSequence | undefined): number {
   let revision = 0;
   for (const { f64, u32, count: rowCount } of rows?.batches() ?? [])

@@ -97,7 +97,7 @@ export async function lookUpRequest(redis: RedisHandle, requestId: string): Prom
   // The state is written before the job completes, so read it again in case that happened between the two reads.
   const rereadState = await readRequestState(redis, requestId);
   if (rereadState !== undefined) return toRequestOutcome(rereadState);
-  // Redis has lost the state in a crash, but the backup that the job's result names may have survived.
+  // Redis may have lost the state in a crash. A completed request job also has the backup's id in its return value.
   const { data: assignment } = assignmentSchema.safeParse(job?.returnvalue);
   return job === undefined || assignment === undefined
     ? { is: 'unknown' }

@@ -93,7 +93,7 @@ describe('a check that reads a share of the data', () => {
     }
     return Infinity;
   };
-  /** Digests are random, so the number of objects in a day's ninth of them differs from run to run. */
+  /** Counts the objects that a day's check must read. It covers a ninth of the digest range, and digests are random. */
   const countObjectsOfDay = async (number: number): Promise<number> => {
     const share = computeDigestRangeToRead(TEN_DAYS.allWithinMs, day(number)(), undefined);
     expect(share.width).toBe(Math.ceil(2 ** 32 / 9));

@@ -14,7 +14,7 @@ export function collectAllGarbage(): void {
   loadCollector()({ type: 'major', execution: 'sync', flavor: 'last-resort' });
 }
 
-/** Collects all garbage if the caller is about to allocate a huge buffer, so that the two do not add up in the peak memory. */
+/** Runs a full garbage collection before a huge allocation, which lowers the peak memory. */
 export function collectGarbageBeforeAllocation(bytes: number): void {
   if (bytes >= HUGE_BYTES) collectAllGarbage();
 }
