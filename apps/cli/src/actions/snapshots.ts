@@ -89,19 +89,22 @@ function formatSnapshotTable(snapshots: readonly ListedSnapshot[], width: number
       ...(hasSnapshotFlags ? [{ title: 'STATE' }] : []),
       ...(hasLabels ? [{ title: 'LABELS' }] : []),
     ],
-    snapshots.map(({ summary, ...markers }) => [
-      summary.id,
-      summary.cluster,
-      formatTime(summary.time),
-      formatCount(summary.revision),
-      formatCount(summary.rows.total),
-      formatCount(summary.rows.new),
-      formatBytes(summary.stream.bytes),
-      formatBytes(summary.bytes.added),
-      PROOF_LABELS[summary.proof],
-      ...(hasSnapshotFlags ? [formatSnapshotFlags({ summary, ...markers })] : []),
-      ...(hasLabels ? [formatLabels(summary.labels)] : []),
-    ]),
+    snapshots.map((snapshot) => {
+      const { summary } = snapshot;
+      return [
+        summary.id,
+        summary.cluster,
+        formatTime(summary.time),
+        formatCount(summary.revision),
+        formatCount(summary.rows.total),
+        formatCount(summary.rows.new),
+        formatBytes(summary.stream.bytes),
+        formatBytes(summary.bytes.added),
+        PROOF_LABELS[summary.proof],
+        ...(hasSnapshotFlags ? [formatSnapshotFlags(snapshot)] : []),
+        ...(hasLabels ? [formatLabels(summary.labels)] : []),
+      ];
+    }),
   );
 }
 
