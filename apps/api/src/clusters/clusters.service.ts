@@ -26,6 +26,7 @@ import { type ClusterView } from '../contract/routes/clusters.ts';
 import { type ScheduleView } from '../contract/routes/schedules.ts';
 import { type Page, type PageRequest, paginate } from '../http/pagination.ts';
 import { ReadingsService } from '../store-index/readings.service.ts';
+import { StoreIndexService } from '../store-index/store-index.service.ts';
 import { REDIS, RedisMonitor } from '../redis/redis-monitor.ts';
 import { describeSchedule } from '../schedules/due-times.ts';
 import { resetScheduleState } from '../schedules/start-due-backups.ts';
@@ -63,6 +64,7 @@ export class ClustersService {
   @Inject(ClusterAccessService) private readonly clusterAccess!: ClusterAccessService;
   @Inject(ClusterEvidenceService) private readonly evidence!: ClusterEvidenceService;
   @Inject(ReadingsService) private readonly readings!: ReadingsService;
+  @Inject(StoreIndexService) private readonly storeIndex!: StoreIndexService;
   @Inject(ClusterNamesService) private readonly names!: ClusterNamesService;
   @Inject(ClusterQuotasService) private readonly quotas!: ClusterQuotasService;
   @Inject(IndexRefreshService) private readonly indexRefresh!: IndexRefreshService;
@@ -210,6 +212,8 @@ export class ClustersService {
       );
       await this.redisMonitor.runIfAvailable(() => this.boot.registry.remove(name, version));
     }
+    // Without a definition, only the store's index lists the cluster, and the last scan may be older than its registration.
+    await this.storeIndex.rememberCluster(cluster);
     this.readings.markChanged(cluster);
     await this.readings.catchUp([cluster], STORE_SCAN_TIMEOUT_MS);
     await this.#emitChange('cluster.removed', cluster, principal.name);

@@ -75,4 +75,19 @@ await describeWith(requireRedis(), 'retiring a cluster in a store with keepRetir
     expect([announcedSeconds, header, status.backupsExpireAt]).toEqual([undefined, 'never', undefined]);
     expect(status.health.summary).toContain('Its backups are kept');
   });
+
+  it('lists it as retired before the next scan of its store', async () => {
+    const params = { cluster: 'ci-2' };
+    const stores = { main, offsite };
+    const replica = await startTestApi({ redisUrl: redis.url, stores, storeScanMs: 3_600_000 });
+    try {
+      await untilScanned(replica, 'main', 'offsite');
+      await call(replica, 'putCluster', 201, { params, body: { store: 'main', endpoints: ['127.0.0.1:1'] } });
+      await call(replica, 'deleteCluster', 204, { params });
+      const { items } = (await call(replica, 'listClusters', 200, { query: { retired: 'true' } })).body;
+      expect(items.map(({ name }) => name)).toContain('ci-2');
+    } finally {
+      await replica.close();
+    }
+  });
 });
