@@ -2,110 +2,25 @@ import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import {
   createOwnerRing,
-  findKeyLosses,
   planRepair,
   repair,
   type SnapshotSummary,
   confirmIncidents,
   buildNewClusterIncidentId,
-  recordAccess,
 } from '@etcd-kloset/kloset';
 import { openSnapshot } from '@etcd-kloset/restore';
 import {
-  bindStorageMethods,
-  buildBboltFile,
-  encodeRow,
-  makeTestStore,
-  OTHER_BUCKETS,
-  ScratchFolder,
-  type TestStore,
-  type Write,
-} from '@etcd-kloset/snapshot-io/testing';
-import { WorkerThreads } from '@etcd-kloset/snapshot-io';
-import { commitDraft } from '../5-commit/commit-draft.ts';
-import { draftFile, FACTS, STARTED_AT } from '../spec-support/drafted-file.ts';
-import { createLocalSink } from './chunk-sink.ts';
+  type Backup,
+  backUp,
+  BUMP,
+  ON_PROD_HOST,
+  recordRestore,
+  rows,
+  test,
+  useEmptyStore,
+} from '../spec-support/named-backups.ts';
 
-let scratch: ScratchFolder;
-let threads: WorkerThreads;
-let test: TestStore;
-let minute: number;
-beforeAll(() => {
-  scratch = new ScratchFolder();
-  threads = new WorkerThreads(1);
-});
-beforeEach(async () => {
-  test = await makeTestStore();
-  minute = 0;
-});
-afterEach(() => test.remove());
-afterAll(async () => {
-  await threads.close();
-  scratch.remove();
-});
-
-const rows = (name: string, from: number, to: number): Write[] =>
-  Array.from({ length: to - from }, (_, i) => ({
-    main: from + i,
-    key: `/${name}/${from + i}`,
-    value: 'v'.repeat(50),
-  }));
-
-/** The row that a restore with a revision bump leaves. It has no value at all. */
-const BUMP: Write = { main: 1000, key: '', value: '' };
-
-function buildFile(writes: readonly Write[], compactRevision?: number): Buffer {
-  const key = writes.map((each) =>
-    each === BUMP ? ([encodeRow(each)[0], Buffer.alloc(0)] as const) : encodeRow(each),
-  );
-  const meta = OTHER_BUCKETS['meta']!.map(([name, value]) =>
-    compactRevision !== undefined && String(name).endsWith('CompactRev')
-      ? ([name, encodeRow({ main: compactRevision, key: '', value: '' })[0]] as const)
-      : ([name, value] as const),
-  );
-  return buildBboltFile({ ...OTHER_BUCKETS, meta, key });
-}
-
-interface Backup {
-  readonly minutesLater?: number;
-  readonly compactRevision?: number;
-  /** Omits the count of keys, as releases up to 0.3 did. */
-  readonly isOldRelease?: boolean;
-  /** Makes it a backup of a live cluster, which detects rollbacks. */
-  readonly readClusterRevision?: () => Promise<number>;
-  readonly members?: SnapshotSummary['etcd']['members'];
-}
-
-const ON_PROD_HOST: Backup = {
-  members: [{ id: '1', name: 'cp1', peerUrls: ['https://cp1:2380'], learner: false }],
-};
-
-/** Stores a snapshot under the name `prod`, from an etcd cluster with the given id. */
-async function backUp(
-  clusterId: string,
-  writes: readonly Write[],
-  { isOldRelease, minutesLater = 10, members = [], readClusterRevision, compactRevision }: Backup = {},
-): Promise<SnapshotSummary> {
-  minute += minutesLater;
-  const time = new Date(STARTED_AT.getTime() + minute * 60_000);
-  const now = (): Date => time;
-  const storage = { ...bindStorageMethods(test.storage), now: () => Promise.resolve(time) };
-  const cluster = { ...test.cluster, store: { ...test.cluster.store, storage } };
-  const warnings: string[] = [];
-  const sink = createLocalSink(cluster, threads);
-  const { draft, loadTable } = await draftFile(cluster, scratch, buildFile(writes, compactRevision), sink, {
-    startedAt: time,
-    readClusterRevision,
-    warnings,
-    warn: (each) => warnings.push(each),
-    facts: { ...FACTS, time, etcd: { ...FACTS.etcd, clusterId, members } },
-  });
-  const summary = isOldRelease === true ? { ...draft.summary, keys: undefined } : draft.summary;
-  return commitDraft(cluster, { ...draft, summary }, (sequence) => sink.findStoredChunk(sequence), {
-    now,
-    loadTable,
-  });
-}
+useEmptyStore();
 
 const objectPath = (name: string): string => path.join(test.folder, 'clusters', test.cluster.id, name);
 
@@ -291,33 +206,6 @@ describe('a data loss', () => {
   });
 });
 
-const recordRestore = ({ id, revision }: SnapshotSummary) =>
-  recordAccess(
-    test.cluster,
-    { action: 'restore', detail: '', snapshot: id, revision },
-    { warn: () => undefined },
-  );
-
-describe('a rollback to before the last snapshot', () => {
-  it.each([true, false])('needs a confirmation unless its restore was recorded: %s', async (isRecorded) => {
-    const old = await backUp('a', rows('prod', 10, 200));
-    const last = await backUp('a', rows('prod', 10, 900));
-    if (isRecorded) await recordRestore(old);
-    const restored = await backUp('a', [...rows('prod', 10, 200), ...rows('new', 200, 210)], {
-      readClusterRevision: () => Promise.resolve(209),
-    });
-    expect([restored.lastUnambiguousId, restored.restoredFrom]).toEqual(
-      isRecorded ? [undefined, old.id] : [last.id, undefined],
-    );
-  });
-
-  it('is not confused with a data loss by the record of an unrelated restore', async () => {
-    const last = await backUp('a', rows('prod', 10, 200));
-    await recordRestore(last);
-    expect((await backUp('a', rows('new', 10, 300))).lastUnambiguousId).toBe(last.id);
-  });
-});
-
 describe('a name stays unambiguous', () => {
   it('after a recorded restore under a new id, even from an old snapshot', async () => {
     const old = await backUp('a', rows('prod', 10, 200));
@@ -352,150 +240,9 @@ describe('a name stays unambiguous', () => {
     expect((await backUp('a', rows('prod', 10, 215))).lastUnambiguousId).toBeUndefined();
   });
 
-  it.each([
-    ['after a recovery has ended the leases of all keys', 1n, [BUMP], false],
-    ['only if that recovery was recorded', 0n, [BUMP], true],
-    ['only if a revision bump shows that recovery', 1n, [], true],
-  ])('%s', async (_, lease, writes, isLoss) => {
-    const live = (revision: number): Backup => ({
-      ...ON_PROD_HOST,
-      readClusterRevision: () => Promise.resolve(revision),
-    });
-    const locks = await backUp(
-      'a',
-      rows('lock', 10, 12).map((each) => ({ ...each, lease })),
-      live(11),
-    );
-    if (lease !== 0n) await recordRestore(locks);
-    const { lastUnambiguousId } = await backUp('restored', writes, live(writes[0]?.main ?? 1));
-    expect(lastUnambiguousId).toBe(isLoss ? locks.id : undefined);
-  });
-
-  it.each([
-    [
-      'after a recovery whose rows have been rewritten and compacted since',
-      rows('prod', 1001, 1003),
-      1002,
-      false,
-    ],
-    ['only if the restored keys can have gone, unlike after a restore of an empty snapshot', [], 1000, true],
-    ['only if the restored keys can have gone, even after new writes', rows('new', 1001, 1003), 1000, true],
-  ])('%s', async (_, writes, compactRevision, isLoss) => {
-    const prod = await backUp('a', rows('prod', 10, 12), { readClusterRevision: () => Promise.resolve(11) });
-    await recordRestore(prod);
-    const { lastUnambiguousId } = await backUp('restored', [BUMP, ...writes], {
-      compactRevision,
-      readClusterRevision: () => Promise.resolve(1000 + writes.length),
-    });
-    expect(lastUnambiguousId).toBe(isLoss ? prod.id : undefined);
-  });
-
   it('when all its rows have been rewritten and compacted since', async () => {
     // The test file is compacted up to revision 4.
     await backUp('a', rows('prod', 2, 4));
     expect((await backUp('a', rows('prod', 10, 20))).lastUnambiguousId).toBeUndefined();
   });
-});
-
-describe.each([false, true])(
-  'the identity of a cluster (last backed up by release 0.3: %s)',
-  (isOldRelease) => {
-    const systemNamespace = (main: number, digit: number): Write => ({
-      main,
-      key: '/registry/namespaces/kube-system',
-      value: `k8s\0\n\vkube-system*$${String(digit).repeat(8)}-0000-4000-8000-000000000000`,
-    });
-    const versions = (from: number, to: number): Write[] =>
-      rows('', from, to).map((each) => ({ ...each, key: '/counter' }));
-
-    it('changes with the UID of kube-system, even if all other keys and the cluster id are equal', async () => {
-      const prod = await backUp('a', [...rows('same', 10, 200), systemNamespace(200, 1)], { isOldRelease });
-      expect((await backUp('a', [...rows('same', 10, 200), systemNamespace(200, 2)])).lastUnambiguousId).toBe(
-        prod.id,
-      );
-    });
-
-    it('survives a restore onto other hosts that keeps only kube-system', async () => {
-      const old = await backUp('a', [systemNamespace(9, 1)], { isOldRelease });
-      await backUp('a', [systemNamespace(9, 1), ...rows('prod', 10, 900)], { isOldRelease });
-      // Releases up to 0.3 recorded no UID.
-      if (isOldRelease) await recordRestore(old);
-      expect(
-        (await backUp('b', [systemNamespace(9, 1), ...rows('new', 10, 50)])).lastUnambiguousId,
-      ).toBeUndefined();
-    });
-
-    it.each(['a', 'b'])(
-      'survives a revision bump that removes nearly all rows, under the cluster id %s',
-      async (id) => {
-        const before = await backUp('a', [...rows('prod', 10, 15), ...versions(15, 999)], { isOldRelease });
-        const after = await backUp(id, [...rows('prod', 10, 15), BUMP, ...versions(1001, 1002)]);
-        expect([after.lastUnambiguousId, after.keys?.live, findKeyLosses([before, after])]).toEqual([
-          undefined,
-          6,
-          [],
-        ]);
-      },
-    );
-
-    it.each([
-      ['an empty etcd', 'a', []],
-      ['a new installation with the same first writes', 'a', rows('init', 10, 20)],
-      [
-        'another cluster with the same first writes',
-        'b',
-        [...rows('init', 10, 20), ...rows('other', 20, 70)],
-      ],
-    ])('is not that of %s', async (_, id, writes) => {
-      const prod = await backUp('a', [...rows('init', 10, 20), ...rows('prod', 20, 70)], { isOldRelease });
-      expect((await backUp(id, writes)).lastUnambiguousId).toBe(prod.id);
-    });
-
-    it.each([0, 6])(
-      'stays after a restore to six keys, and only the %i keys deleted since count as a deletion',
-      async (count) => {
-        const restored = rows('prod', 10, 16);
-        const deletions = restored
-          .slice(0, count)
-          .map(({ key }, sub): Write => ({ main: 1002, sub, key, value: undefined }));
-        const before = await backUp('a', rows('prod', 10, 99), {
-          isOldRelease,
-          readClusterRevision: () => Promise.resolve(98),
-        });
-        const after = await backUp('a', [...restored, BUMP, ...versions(1001, 1002), ...deletions], {
-          readClusterRevision: () => Promise.resolve(1002),
-        });
-        expect(after.lastUnambiguousId).toBeUndefined();
-        expect(findKeyLosses([before, after]).filter(({ isDeletion }) => isDeletion)).toMatchObject(
-          count > 0 ? [{ keysBefore: 6, keysAfter: 1, before: { revision: 1000 } }] : [],
-        );
-      },
-    );
-
-    it.each([3, 4, 6])(
-      'stays after %i of six keys were deleted, and the loss of most is found',
-      async (count) => {
-        const writes = [...rows('prod', 10, 15), ...versions(15, 900)];
-        const deletions = writes
-          .slice(0, count)
-          .map(({ key }, sub): Write => ({ main: 900, sub, key, value: undefined }));
-        const readClusterRevision = () => Promise.resolve(900);
-        const before = await backUp('a', writes, { isOldRelease, readClusterRevision });
-        const after = await backUp('a', [...writes, ...deletions], { readClusterRevision });
-        expect(after.lastUnambiguousId).toBeUndefined();
-        expect(findKeyLosses([before, after])).toMatchObject(
-          count > 3 ? [{ keysBefore: 6, keysAfter: 6 - count, isDeletion: true }] : [],
-        );
-      },
-    );
-  },
-);
-
-it('a large database has an exact count of live keys, and an estimate of those without a lease', async () => {
-  const { keys } = await backUp(
-    'a',
-    rows('prod', 10, 20_010).map((each) => ({ ...each, lease: BigInt(each.main % 2) })),
-  );
-  expect(keys?.live).toBe(20_000);
-  expect(keys!.durable / 20_000).toBeCloseTo(0.5, 1);
 });

@@ -1,4 +1,5 @@
 /* `restore`, `recover` and the API record in the journal which restore point they have handed out. */
+import { findLastRevisionBump } from '@etcd-kloset/change-log';
 import {
   BRIEF_ACCESS_ENTRY,
   type Cluster,
@@ -9,7 +10,9 @@ import {
   type SnapshotSummary,
   tolerateDeniedJournal,
 } from '@etcd-kloset/kloset';
+import { type RowSequence } from '@etcd-kloset/mvcc';
 import { type Newcomer } from './cluster-identity.ts';
+import { countRowsUpTo } from './row-overlap.ts';
 
 const RESTORE_ACTIONS = ['restore', 'recover', 'download'];
 /** A restored file may be used this long after it was written. */
@@ -18,7 +21,8 @@ const MAX_RECORD_AGE_MS = 7 * 86_400_000;
 const MAX_RESTORES_COMPARED = 8;
 
 interface RestoredData extends Pick<Newcomer, 'revision' | 'compactRevision' | 'compareRows'> {
-  readonly findLastRevisionBump: () => number;
+  /** Undefined if the database could not be decoded. */
+  readonly rows: RowSequence | undefined;
 }
 
 export type RecordedRestore = Required<Pick<SnapshotSummary, 'restoredFrom' | 'restoredTo'>>;
@@ -51,7 +55,7 @@ export async function findRecordedRestore(
     if (overlap === undefined || (overlap.divergedRevision ?? Infinity) <= restoredRevision) continue;
     if (
       overlap.sharedRows > 0 ||
-      (overlap.olderRows === 0 && mayHaveLeftOnlyBump(data, summary, restoredRevision))
+      (overlap.olderRows === 0 && mayBeBumpOfRestore(data, summary, restoredRevision))
     )
       return {
         restoredFrom: summary.id,
@@ -62,14 +66,17 @@ export async function findRecordedRestore(
 }
 
 /**
- * A restore can leave only its revision bump if it ended the leases of all keys, or if etcd has compacted the restored rows
- * since. Otherwise the bump belongs to a restore of other data.
+ * If all restored rows have been overwritten and compacted, only a revision bump shows the restore. A bump that was made in an
+ * empty database shows the restore of an empty snapshot instead, unless all restored keys had leases, which a recovery ends.
  */
-function mayHaveLeftOnlyBump(
-  data: RestoredData,
+function mayBeBumpOfRestore(
+  { rows, compactRevision }: RestoredData,
   { keys }: SnapshotSummary,
   restoredRevision: number,
 ): boolean {
-  const bumpRevision = data.findLastRevisionBump();
-  return bumpRevision > restoredRevision && (keys?.durable === 0 || data.compactRevision > bumpRevision);
+  const bumpRevision = findLastRevisionBump(rows);
+  if (rows === undefined || bumpRevision <= restoredRevision) return false;
+  const { count, placeholders } = countRowsUpTo(rows, bumpRevision);
+  const wasEmptyAtBump = count === placeholders && compactRevision <= bumpRevision;
+  return !wasEmptyAtBump || keys?.durable === 0;
 }

@@ -97,7 +97,7 @@ export function isRevisionBumpRow(rowFieldsU32: Uint32Array, rowIndex: number): 
   return rowFieldsU32[rowIndex * ROW_U32 + LENGTH] === REVISION_KEY_SIZE;
 }
 
-function countRowsUpTo(
+export function countRowsUpTo(
   rows: RowSequence,
   revision: number,
 ): { readonly count: number; readonly placeholders: number; readonly last: number } {

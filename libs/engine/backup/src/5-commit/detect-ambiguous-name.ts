@@ -1,4 +1,4 @@
-import { findLastRevisionBump, type HistoryEnd, type TimelineLink } from '@etcd-kloset/change-log';
+import { type HistoryEnd, type TimelineLink } from '@etcd-kloset/change-log';
 import { isNewClusterConfirmed, type SnapshotSummary } from '@etcd-kloset/kloset';
 import { findRecordedRestore } from '../4-store/recorded-restores.ts';
 import {
@@ -59,7 +59,7 @@ export async function identifyCluster(
     revision,
     compareRows: compareRowsIncludingChangeLog,
     compactRevision,
-    findLastRevisionBump: () => findLastRevisionBump(rowSequence),
+    rows: rowSequence,
   };
   const newSnapshot: Newcomer = {
     etcd: snapshotMetadata.etcd,
