@@ -1,6 +1,7 @@
 import { ACCESS_ENTRY, appendJournalEntry } from '@etcd-kloset/kloset';
 import { requireRevisionInSnapshot } from '@etcd-kloset/restore';
 import { findNewestWriteAfterSnapshot, readChangeLogState } from './change-log-state.ts';
+import { findKnownDamagedIds } from './known-damage.ts';
 import { findNamedSnapshot, resolveRestorePoint } from './resolve-restore-point.ts';
 import { readRestorePoints } from './restore-point-catalog.ts';
 import { at, IMPORTED, snapshot, toMs } from './spec-support/outlines.ts';
@@ -46,6 +47,11 @@ describe('the newest write', () => {
     expect(await resolveTime()).toEqual({ revision: 13, written: at(40), followerSeenAt: at(40) });
     for (const name of ['A', 'B'])
       expect(await findNewestWrite(name)).toEqual({ revision: 13, time: at(40) });
+  });
+
+  it('has the time of the last of many segments', async () => {
+    for (const index of [0, 1, 2]) await prod.follow(10 + index, [10 + index]);
+    expect(await readState('A')).toMatchObject({ revision: 13, time: at(12) });
   });
 
   it('keeps its own time in a later snapshot and after heartbeats', async () => {
@@ -498,4 +504,12 @@ describe("the change log's state", () => {
       expect((await readState('B')).follower !== undefined).toBe(isReported);
     },
   );
+});
+
+it('the catalog finds a lost chunk of the newest of many snapshots, although no check has recorded it', async () => {
+  await prod.backUp('B', 11, 10);
+  const newestId = await prod.backUp('C', 12, 20);
+  prod.loseChunk('C');
+  const { timelines } = (await readRestorePoints(prod.cluster)).history;
+  expect([...(await findKnownDamagedIds(prod.cluster, timelines, undefined))]).toEqual([newestId]);
 });

@@ -154,6 +154,16 @@ describe('a time that the change log covers', () => {
     });
   });
 
+  it('accepts an uncertain time as the start of a range, and names the revision that it uses', async () => {
+    await prod.backUp('A', 10, 0);
+    await prod.follow(10, [90, 100], { writeTimes: '' });
+    const request = { reference: 'latest', cluster: 'prod', time: at(30), isStartOfRange: true };
+    await expect(resolveAt(30)).rejects.toMatchObject({ code: 'moment.doubtful' });
+    expect((await resolveRestorePoint(prod.cluster, request)).warnings).toEqual([
+      containing('Revision 10 is used'),
+    ]);
+  });
+
   it('offers no damaged snapshot for an uncertain time', async () => {
     await prod.backUp('A', 10, 0);
     await prod.backUp('B', 20, 10);

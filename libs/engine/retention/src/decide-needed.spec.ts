@@ -67,6 +67,14 @@ describe('whatever the rules say, retention keeps', () => {
     expect(listReasons([snapshot(1), snapshot(2), snapshot(3, changes)])).toEqual(expected);
   });
 
+  it.each<SnapshotChanges>([{ isUnreadable: true }, { hasRetiredKey: true }])(
+    'the snapshot that the next backup builds on, even if it is incomplete, beside one with %j',
+    (changes) => {
+      const snapshots = [snapshot(1), snapshot(2, { isIncomplete: true }), snapshot(3, changes)];
+      expect(listReasons(snapshots)[2]).toBe('newest');
+    },
+  );
+
   it('the highest revision of the timeline beside the snapshot of a member that was cut off', () => {
     const snapshots = [1, 9, 5].map((revision, index) => snapshot(index + 1, { ...UNVERIFIED, revision }));
     expect(listReasons(snapshots)).toEqual({ 2: 'newest', 3: 'newest' });

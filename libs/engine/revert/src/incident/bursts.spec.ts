@@ -408,3 +408,8 @@ it('the list has only the bursts with a selected write in the period', async () 
   ])
     expect(await select(selection)).toBe('y');
 });
+
+it('the list has a burst of which only one write is selected', async () => {
+  const history = buildHistory([], [write(1, 'apps/a/x'), write(1, 'apps/a/y')]);
+  expect((await listBursts(history, {}, { names: ['y'] })).total).toBe(1);
+});

@@ -132,6 +132,14 @@ describe('an alert', () => {
     expect((await select([...routine, remove(10, 'namespaces/a')])).keys).toEqual(new Set(['namespaces/a']));
   });
 
+  it("does not take another team's many changes for a cause", async () => {
+    const changes = ['x', 'y', 'z'].map((name) => write(1, `apps/b/${name}`));
+    expect(await select([...changes, remove(30, 'namespaces/a')])).toMatchObject({
+      keys: new Set(['namespaces/a']),
+      otherEntries: [],
+    });
+  });
+
   it('restores an object that is newer than an unrelated deletion at its start', async () => {
     const names = ['x', 'y', 'new'];
     const writes = [revoked, write(10, 'apps/a/new'), ...names.map((name) => remove(25, `apps/a/${name}`))];

@@ -105,6 +105,16 @@ it('a Node that has registered again keeps its new pod CIDR, which is named', as
   expect(result.warnings).toEqual([expect.stringContaining('has the new pod CIDR 10.0.2.0/24')]);
 });
 
+it.each([{ ip: '192.0.2.1' }, { hostname: 'lb.example.net' }])(
+  'a Service that is created again names the load balancer %j that it had',
+  async (ingress) => {
+    const service = { ...build('Service', 'web'), status: { loadBalancer: { ingress: [ingress] } } };
+    expect((await plan([toChange('deleted', service)], [])).warnings).toContainEqual(
+      expect.stringContaining(`had the load balancer ${Object.values(ingress).join()}.`),
+    );
+  },
+);
+
 describe('the replicas that an autoscaler has set', () => {
   const managedFields = [
     { manager: 'kube-controller-manager', fieldsV1: { 'f:spec': { 'f:replicas': {} } } },

@@ -39,6 +39,7 @@ it.each<[string, JsonObject, JsonObject, JsonObject, string]>([
   ['Deployment', {}, { replicas: 0 }, MIXED, 'Its rollout had not finished'],
   ['Deployment', {}, { replicas: 0 }, { replicas: 3, updatedReplicas: 3 }, ''],
   ['Deployment', {}, { replicas: 1 }, MIXED, ''],
+  ['Deployment', { replicas: 0 }, { minReadySeconds: 9 }, MIXED, ''],
   ['Deployment', {}, { template: { tag: 2 } }, MIXED, ''],
   ['Deployment', { paused: true }, { template: { tag: 2 } }, MIXED, 'It is paused'],
   ['Deployment', { paused: true }, { template: { tag: 2 } }, { replicas: 3 }, ''],

@@ -57,7 +57,7 @@ export async function recordExpiry(cluster: Cluster, before: Date): Promise<void
   await appendJournalEntry(cluster, EXPIRY_ENTRY, { before: before.toISOString() });
 }
 
-async function readExpiredBeforeMs(cluster: Cluster): Promise<number> {
+export async function readExpiredBeforeMs(cluster: Cluster): Promise<number> {
   const objects = (await listJournal(cluster)).filter(({ type }) => type === EXPIRY_ENTRY.name);
   const { entries } = await readJournalEntries(cluster, EXPIRY_ENTRY, objects.slice(-EXPIRY_ENTRIES_READ));
   // A writer key cannot prune.

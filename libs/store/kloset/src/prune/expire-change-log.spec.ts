@@ -1,7 +1,14 @@
 import { StorageError } from '@etcd-kloset/storage';
 import { jest } from '@jest/globals';
 import { listSegmentObjects } from '../change-log/list-change-log.ts';
-import { batchPrefix, INDEX_FOLDER, newIndexId, rollUpId } from '../format/change-log-names.ts';
+import { readExpiredBeforeMs } from '../change-log/lost-ends.ts';
+import {
+  batchPrefix,
+  INDEX_FOLDER,
+  newIndexId,
+  parseBatchFromRecentId,
+  rollUpId,
+} from '../format/change-log-names.ts';
 import { changeLogObjectName, newTimestampedId, snapshotRecordName } from '../format/object-names.ts';
 import { addEpoch, createOwnerRing } from '../keys/master-bundle.ts';
 import { joinOldSegments } from './join-segments.ts';
@@ -82,6 +89,12 @@ describe('a segment expires', () => {
       changeLog: { sinceMs: hourToMs(3), arrivedSinceMs: Infinity, orphanedBeforeMs: Infinity },
     });
     expect(listRemaining(ids)).toEqual([1]);
+  });
+
+  it('after the journal has recorded the time of the first one that remains', async () => {
+    await followAt(1, 2, 3, 4);
+    await store.at(9).prune({ changeLog: { ...KEEP_CHANGE_LOG, orphanedBeforeMs: hourToMs(2) } });
+    expect(await readExpiredBeforeMs(store.cluster)).toBe(hourToMs(3));
   });
 
   it('in a dry run only by the count, and nothing is merged', async () => {
@@ -268,6 +281,18 @@ describe('recent segments', () => {
       expect(store.has(recent)).toBe(false);
     },
   );
+
+  it('are merged if only an earlier batch of their series has a roll-up', async () => {
+    const { recent } = await followSeries(1);
+    const laterBatch = batchPrefix({ ...parseBatchFromRecentId(recent), number: 1 });
+    for (const hour of [1.2, 1.3]) await store.at(hour).follow(laterBatch + idAt(hour));
+    await store.at(3).prune();
+    expect([store.has(recent), store.list(laterBatch).length, store.has('-joined')]).toEqual([
+      false,
+      2,
+      true,
+    ]);
+  });
 
   it('that cannot be deleted keep their roll-up as a single object, and the later series too', async () => {
     const earlier = await followAt(0, 0.1);
