@@ -292,7 +292,7 @@ function findPieceWithNewestWrite(
   if (isImportedFileTimeline(currentTimeline))
     return findNewerSegmentsWithoutBase(history, currentTimeline).toSorted(compareByObservationTime).at(-1);
   const lastObservedPiece = findNewestSnapshotOrSegment(currentTimeline);
-  const lastObservedSegmentWithoutBase = findSegmentsWithoutBase(history, 0)
+  const lastObservedSegmentWithoutBase = findSegmentsWithoutBase(history)
     .toSorted(compareByObservationTime)
     .at(-1);
   if (

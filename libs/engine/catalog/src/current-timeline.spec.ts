@@ -50,6 +50,15 @@ describe('the current timeline', () => {
     expect(findCurrentTimeline([upgraded, unnumbered(rolledBack)])).toBe(upgraded);
   });
 
+  it.each([{ seenAt: toMs(CENTURY) }, { connectedAt: toMs(CENTURY) }])(
+    'is neither chosen nor put in doubt by a segment from the future: %j',
+    (times) => {
+      const before = timeline([snapshot(10, 0)], [segment(10, [10], times)]);
+      expect(findCurrentTimeline([before, rolledBack])).toBe(rolledBack);
+      expect(describeUncertainTimelineOrder(history([before, rolledBack]), rolledBack)).toBeUndefined();
+    },
+  );
+
   it('is not chosen by a retraction, or by a snapshot from the future unless that is its only one', () => {
     const [future, retraction] = [snapshot(11, CENTURY), segment(10, [90], { missed: [10, 12] })];
     expect(findNewestSnapshotOrSegment(timeline([snapshot(10, 0), future], [retraction])).id).toBe('s10');
@@ -83,8 +92,8 @@ describe('segments without a base snapshot', () => {
     expect(listNewer(timeline([snapshot(10, 10)]))).toEqual(['after 1']);
     expect(listNewer(imported(10, 10))).toEqual(['after 10', 'after 1']);
     expect(
-      findSegmentsWithoutBase(history([timeline([snapshot(10, 0)], [segment(10, [90])])], orphans), toMs(10)),
-    ).toEqual([orphans[2]]);
+      findSegmentsWithoutBase(history([timeline([snapshot(10, 0)], [segment(10, [90])])], orphans)),
+    ).toEqual(orphans.slice(0, 3));
   });
 
   it.each([

@@ -2,17 +2,20 @@
  * Decides which timeline the cluster is on, and reads as little of the history as a question needs.
  *
  * Invariant: the current timeline is the one that a backup or a follower most recently observed in etcd. An imported
- * file never displaces it, because nothing links a file to the cluster. Nor does a follower of an abandoned etcd.
+ * file never displaces it, because nothing links a file to the cluster. Nor does a follower of an abandoned etcd, or a
+ * segment that a wrong clock has dated in the future.
  */
 import {
   type Cluster,
   compareByObservationTime,
   findMisdatedSnapshots,
   type HistoryPiece,
+  isDatedInFuture,
   recordsEtcdHistory,
   getLastRevision,
   getObservationTimeMs,
   readTimelinesAndAllSegments,
+  type SegmentOutline,
   type SnapshotSummary,
   type StoredHistory,
   type Timeline,
@@ -53,7 +56,7 @@ export function findCurrentTimeline(timelines: readonly Timeline[]): Timeline | 
       timeline,
       newest: findNewestSnapshotOrSegment({
         ...timeline,
-        segments: timeline.segments.filter((each) => !abandoned.has(each)),
+        segments: timeline.segments.filter((each) => !abandoned.has(each) && !isDatedInFuture(each)),
       }),
     }));
   // Version 0.1 recorded nothing that could reveal a wrong clock, so its timelines keep the order of their snapshots
@@ -87,16 +90,10 @@ export function findNewerImport(
     : undefined;
 }
 
-/** Returns the segments that were observed after a time and that belong to no timeline, because their base snapshot is gone. */
-export function findSegmentsWithoutBase(
-  { timelines, segments }: StoredHistory,
-  afterMs: number,
-): StoredHistory['segments'] {
+/** Returns the segments that belong to no timeline, because their base snapshot is gone. */
+export function findSegmentsWithoutBase({ timelines, segments }: StoredHistory): StoredHistory['segments'] {
   const segmentsOnTimelines = new Set(timelines.flatMap((timeline) => timeline.segments));
-  return segments.filter(
-    (each) =>
-      !segmentsOnTimelines.has(each) && recordsEtcdHistory(each) && getObservationTimeMs(each) > afterMs,
-  );
+  return segments.filter((each) => !segmentsOnTimelines.has(each) && recordsEtcdHistory(each));
 }
 
 /**
@@ -108,7 +105,7 @@ export function findNewerSegmentsWithoutBase(
   timeline: Timeline,
 ): StoredHistory['segments'] {
   const newestSnapshotOrSegment = findNewestSnapshotOrSegment(timeline);
-  return findSegmentsWithoutBase(history, 0).filter(
+  return findSegmentsWithoutBase(history).filter(
     (each) =>
       getObservationTimeMs(each) > getObservationTimeMs(newestSnapshotOrSegment) ||
       (isImportedFileTimeline(timeline) && each.to > getLastRevision(newestSnapshotOrSegment)),
@@ -125,7 +122,10 @@ export function describeUncertainTimelineOrder(
 ): string | undefined {
   const lastObservedAtMs = getObservationTimeMs(findNewestSnapshotOrSegment(timeline));
   const possiblyNewerSegments = segments.filter(
-    (each) => getObservationTimeMs(each) <= lastObservedAtMs && lastObservedAtMs < (each.connectedAt ?? 0),
+    (each) =>
+      getObservationTimeMs(each) <= lastObservedAtMs &&
+      lastObservedAtMs < (each.connectedAt ?? 0) &&
+      !isDatedInFuture(each),
   );
   return possiblyNewerSegments.every((each) => timeline.segments.includes(each))
     ? undefined
@@ -163,10 +163,14 @@ export async function readRecentHistory(
   if (firstSnapshot?.etcd.clusterId !== undefined) {
     const history = await readTimelinesAndAllSegments(cluster, recent, signal);
     const hasFork = history.timelines.some(({ undone }) => undone !== undefined);
+    // If a segment seems to precede the snapshot that it continues, only the other snapshots can show which clock was wrong.
+    const mayBeNewer = (segment: SegmentOutline): boolean =>
+      getObservationTimeMs(segment) > getObservationTimeMs(firstSnapshot) ||
+      (segment.timeline === firstSnapshot.etcd.timeline && segment.to > firstSnapshot.revision);
     if (
       !hasFork &&
       !hasSegmentOfUnknownAge(history, firstSnapshot) &&
-      findSegmentsWithoutBase(history, getObservationTimeMs(firstSnapshot)).length === 0
+      !findSegmentsWithoutBase(history).some(mayBeNewer)
     )
       return history;
   }

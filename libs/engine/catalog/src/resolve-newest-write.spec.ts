@@ -49,6 +49,15 @@ describe('the newest write', () => {
       expect(await findNewestWrite(name)).toEqual({ revision: 13, time: at(40) });
   });
 
+  it('is found after snapshots that a wrong clock has dated later than it', async () => {
+    await prod.backUp('B', 10, 230);
+    await prod.backUp('C', 10, 240);
+    await prod.backUp('D', 10, 20);
+    await prod.follow(10, [30]);
+    await prod.idle(11, 300);
+    expect((await resolveNow())[0]).toMatch(/ 11$/);
+  });
+
   it('has the time of the last of many segments', async () => {
     for (const index of [0, 1, 2]) await prod.follow(10 + index, [10 + index]);
     expect(await readState('A')).toMatchObject({ revision: 13, time: at(12) });

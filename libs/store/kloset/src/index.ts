@@ -291,7 +291,7 @@ export {
   type StoredHistory,
   type Timeline,
 } from './change-log/timelines.ts';
-export { findMisdatedSnapshots } from './change-log/misdated-pieces.ts';
+export { findMisdatedSnapshots, isDatedInFuture } from './change-log/misdated-pieces.ts';
 export {
   decodeWriteTimes,
   encodeWriteTimes,

@@ -105,7 +105,7 @@ it('a Node that has registered again keeps its new pod CIDR, which is named', as
   expect(result.warnings).toEqual([expect.stringContaining('has the new pod CIDR 10.0.2.0/24')]);
 });
 
-it.each([{ ip: '192.0.2.1' }, { hostname: 'lb.example.net' }])(
+it.each<Record<string, string>>([{ ip: '192.0.2.1' }, { hostname: 'lb.example.net' }])(
   'a Service that is created again names the load balancer %j that it had',
   async (ingress) => {
     const service = { ...build('Service', 'web'), status: { loadBalancer: { ingress: [ingress] } } };

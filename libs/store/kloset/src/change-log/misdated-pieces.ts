@@ -3,7 +3,12 @@
  * object would look like a rollback. Links outrank clocks: no piece of a history is later than one that continues it.
  */
 import { CLOCK_MARGIN_MS, type SnapshotSummary } from '../format/snapshot-summary.ts';
-import { getObservationTimeMs, recordsEtcdHistory } from './history-evidence.ts';
+import {
+  getObservationTimeMs,
+  type HistoryPiece,
+  isSegment,
+  recordsEtcdHistory,
+} from './history-evidence.ts';
 import { type SegmentOutline } from './segment-header-summaries.ts';
 
 /** A smaller contradiction may be the skew between two hosts. */
@@ -81,12 +86,15 @@ export function correctMisdatedSegments(
   });
 }
 
+export function isDatedInFuture(piece: HistoryPiece): boolean {
+  const connectedAt = isSegment(piece) ? (piece.connectedAt ?? 0) : 0;
+  return Math.max(getObservationTimeMs(piece), connectedAt) > Date.now() + TOLERANCE_MS;
+}
+
 /** Returns the snapshots that are dated in the future, or later than a snapshot that was taken after them. */
 export function findMisdatedSnapshots(snapshots: readonly SnapshotSummary[]): Set<SnapshotSummary> {
   const byId = new Map(snapshots.map((each) => [each.id, each]));
-  const misdated = new Set(
-    snapshots.filter((each) => getObservationTimeMs(each) > Date.now() + TOLERANCE_MS),
-  );
+  const misdated = new Set(snapshots.filter(isDatedInFuture));
   for (const child of snapshots.filter(
     ({ source, copiedFrom }) => source === 'cluster' && copiedFrom === undefined,
   )) {
