@@ -47,16 +47,22 @@ export function getHighestRevision(timeline: Timeline): number {
   );
 }
 
+/** Returns the segments that do not show when the cluster was on their timeline. */
+export function findMisleadingSegments(timelines: readonly Timeline[]): ReadonlySet<HistoryPiece> {
+  const future = timelines.flatMap(({ segments }) => segments.filter(isDatedInFuture));
+  return new Set([...findAbandonedSegments(timelines), ...future]);
+}
+
 /** @returns the last import if no snapshot was taken from a running cluster */
 export function findCurrentTimeline(timelines: readonly Timeline[]): Timeline | undefined {
-  const abandoned = findAbandonedSegments(timelines);
+  const misleading = findMisleadingSegments(timelines);
   const nonImportedTimelines = timelines
     .filter((each) => !isImportedFileTimeline(each))
     .map((timeline) => ({
       timeline,
       newest: findNewestSnapshotOrSegment({
         ...timeline,
-        segments: timeline.segments.filter((each) => !abandoned.has(each) && !isDatedInFuture(each)),
+        segments: timeline.segments.filter((each) => !misleading.has(each)),
       }),
     }));
   // Version 0.1 recorded nothing that could reveal a wrong clock, so its timelines keep the order of their snapshots

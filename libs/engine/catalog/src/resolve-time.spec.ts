@@ -346,6 +346,14 @@ describe('a time after the last stored write', () => {
     expect(await prod.resolve({ second: 12 })).toEqual(['A 11', containing('had another history by @80.')]);
   });
 
+  it('of a timeline is not shown by a segment of an earlier one that is dated in the future', async () => {
+    const century = 100 * 365 * 86_400;
+    await prod.idle(10, century, { connectedAt: toMs(century) });
+    await prod.backUp('B', 5, 100, { etcd: { timeline: 2 } });
+    await prod.follow(5, [110], { timeline: 2, connectedAt: toMs(100), nextRecordBy: toMs(300) });
+    expect(await prod.resolve({ second: 150 })).toEqual(['B 6', containing('has not stored that yet')]);
+  });
+
   it('of a timeline without a change log is refused', async () => {
     await prod.backUp('B', 5, 100, { etcd: { timeline: 2 } });
     expect((await prod.resolve({ second: 50 }))[0]).toBe('moment.no-times');

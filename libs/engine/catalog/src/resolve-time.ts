@@ -7,7 +7,6 @@
 import {
   createReplayPlanner,
   type Cluster,
-  type HistoryPiece,
   ignoreObjectError,
   getLastRevision,
   getObservationTimeMs,
@@ -18,8 +17,9 @@ import {
 } from '@etcd-kloset/kloset';
 import { MAX_TIME_UNCERTAINTY_MS, sharesClusterIdOrPeerUrl } from '@etcd-kloset/change-log';
 import { requireUnambiguousLatest } from '@etcd-kloset/restore';
-import { findAbandonedPeriods, findAbandonedSegments } from './abandoned-etcd.ts';
+import { findAbandonedPeriods } from './abandoned-etcd.ts';
 import {
+  findMisleadingSegments,
   findNewestSnapshotOrSegment,
   isImportedFileTimeline,
   listSnapshotsAndSegments,
@@ -307,12 +307,12 @@ async function describeTimelineEnd(
   if (isImportedFileTimeline(timeline)) return undefined;
   const hasLaterRevision = getLastRevision(findNewestSnapshotOrSegment(timeline)) > state.revision;
   const lastSeenText = `the cluster was last seen at revision ${state.revision} at ${new Date(state.seenAtMs).toISOString()}`;
-  const abandoned: ReadonlySet<HistoryPiece> = findAbandonedSegments(timelines);
+  const misleading = findMisleadingSegments(timelines);
   const nextTimelineObservation = timelines
     .filter((each) => each !== timeline && !isImportedFileTimeline(each))
     .flatMap((each) =>
       listSnapshotsAndSegments(each)
-        .filter((piece) => !abandoned.has(piece))
+        .filter((piece) => !misleading.has(piece))
         .map((piece) => ({
           atMs: getObservationTimeMs(piece),
           first: each.snapshots[0]!,
