@@ -212,7 +212,7 @@ export class ClustersService {
       );
       await this.redisMonitor.runIfAvailable(() => this.boot.registry.remove(name, version));
     }
-    // Without a definition, only the store's index lists the cluster, and the last scan may be older than its registration.
+    // The list of retired clusters comes from the store's index, which lacks a cluster that was registered after the last scan.
     await this.storeIndex.rememberCluster(cluster);
     this.readings.markChanged(cluster);
     await this.readings.catchUp([cluster], STORE_SCAN_TIMEOUT_MS);

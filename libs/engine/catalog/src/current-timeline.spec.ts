@@ -11,6 +11,7 @@ import {
 } from './current-timeline.ts';
 import {
   at,
+  CENTURY,
   history,
   IMPORTED,
   segment,
@@ -22,7 +23,6 @@ import {
 
 const imported = (revision: number, second: number, changes: SnapshotChanges = {}): Timeline =>
   timeline([snapshot(revision, second, { ...IMPORTED, ...changes })]);
-const CENTURY = 100 * 365 * 86_400;
 
 describe('the current timeline', () => {
   const [followed, rolledBack] = [

@@ -47,7 +47,10 @@ export function getHighestRevision(timeline: Timeline): number {
   );
 }
 
-/** Returns the segments that do not show when the cluster was on their timeline. */
+/**
+ * Returns the segments that would make an old timeline look like the current one: those from a follower that still watched an
+ * abandoned etcd, and those that a wrong clock has dated in the future.
+ */
 export function findMisleadingSegments(timelines: readonly Timeline[]): ReadonlySet<HistoryPiece> {
   const future = timelines.flatMap(({ segments }) => segments.filter(isDatedInFuture));
   return new Set([...findAbandonedSegments(timelines), ...future]);
@@ -169,7 +172,8 @@ export async function readRecentHistory(
   if (firstSnapshot?.etcd.clusterId !== undefined) {
     const history = await readTimelinesAndAllSegments(cluster, recent, signal);
     const hasFork = history.timelines.some(({ undone }) => undone !== undefined);
-    // If a segment seems to precede the snapshot that it continues, only the other snapshots can show which clock was wrong.
+    // A segment with a higher revision than the snapshot may be newer even if its time is earlier, because a wrong clock can
+    // date a snapshot too late. Only a comparison with the other snapshots reveals that.
     const mayBeNewer = (segment: SegmentOutline): boolean =>
       getObservationTimeMs(segment) > getObservationTimeMs(firstSnapshot) ||
       (segment.timeline === firstSnapshot.etcd.timeline && segment.to > firstSnapshot.revision);

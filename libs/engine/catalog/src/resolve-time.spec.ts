@@ -3,6 +3,7 @@ import { listIntactAndRequestedSnapshots } from './resolve-newest-write.ts';
 import { resolveRestorePoint } from './resolve-restore-point.ts';
 import {
   at,
+  CENTURY,
   IMPORTED,
   segment,
   snapshot,
@@ -346,9 +347,8 @@ describe('a time after the last stored write', () => {
     expect(await prod.resolve({ second: 12 })).toEqual(['A 11', containing('had another history by @80.')]);
   });
 
-  it('of a timeline is not shown by a segment of an earlier one that is dated in the future', async () => {
-    const century = 100 * 365 * 86_400;
-    await prod.idle(10, century, { connectedAt: toMs(century) });
+  it('is accepted although an earlier timeline has a segment that is dated in the future', async () => {
+    await prod.idle(10, CENTURY, { connectedAt: toMs(CENTURY) });
     await prod.backUp('B', 5, 100, { etcd: { timeline: 2 } });
     await prod.follow(5, [110], { timeline: 2, connectedAt: toMs(100), nextRecordBy: toMs(300) });
     expect(await prod.resolve({ second: 150 })).toEqual(['B 6', containing('has not stored that yet')]);

@@ -11,6 +11,8 @@ import { type RestorePointCatalog } from '../restore-point-catalog.ts';
 import { listRestoreRanges } from '../restore-ranges.ts';
 
 export const NOON_MS = Date.parse('2026-06-01T12:00Z');
+/** In seconds. */
+export const CENTURY = 100 * 365 * 86_400;
 export const toMs = (secondsAfterNoon: number): number => NOON_MS + Math.round(secondsAfterNoon * 1000);
 export const at = (secondsAfterNoon: number): Date => new Date(toMs(secondsAfterNoon));
 
