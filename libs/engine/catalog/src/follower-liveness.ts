@@ -2,6 +2,7 @@
 import {
   compareByObservationTime,
   getObservationTimeMs,
+  isDatedInFuture,
   type SegmentOutline,
   type StoredHistory,
   type Timeline,
@@ -26,9 +27,10 @@ export interface FollowerLiveness {
   readonly epoch: number;
 }
 
+/** Segments that are dated in the future do not count, because a dead follower would look alive until that date. */
 export function findFollowerLiveness(segments: readonly SegmentOutline[]): FollowerLiveness | undefined {
   const segmentsWithObservationTime = segments
-    .filter(({ seenAt }) => seenAt !== undefined)
+    .filter((each) => each.seenAt !== undefined && !isDatedInFuture(each))
     .sort(compareByObservationTime);
   const newestSegment = segmentsWithObservationTime.at(-1);
   if (newestSegment === undefined) return undefined;

@@ -4,7 +4,7 @@ import { findNewestWriteAfterSnapshot, readChangeLogState } from './change-log-s
 import { findKnownDamagedIds } from './known-damage.ts';
 import { findNamedSnapshot, resolveRestorePoint } from './resolve-restore-point.ts';
 import { readRestorePoints } from './restore-point-catalog.ts';
-import { at, IMPORTED, snapshot, toMs } from './spec-support/outlines.ts';
+import { at, CENTURY, IMPORTED, snapshot, toMs } from './spec-support/outlines.ts';
 import { StoredCluster } from './spec-support/stored-cluster.ts';
 
 let prod: StoredCluster;
@@ -499,6 +499,16 @@ describe("the change log's state", () => {
     expect((await readState('A')).follower).toMatchObject({ isIdle: true });
     await prod.idle(13, 50);
     expect((await readState('A')).follower).toEqual({ upToDateAt: at(50), isIdle: true, epoch: 1 });
+  });
+
+  it.each([
+    { seenAt: toMs(CENTURY), upToDateAt: toMs(CENTURY) },
+    { seenAt: toMs(10), upToDateAt: undefined, connectedAt: toMs(CENTURY) },
+  ])('does not keep a dead follower alive with a segment that is dated in the future: %j', async (times) => {
+    await prod.follow(10, [10], { nextRecordBy: toMs(70) });
+    await prod.idle(11, CENTURY, { ...times, nextRecordBy: toMs(CENTURY + 60) });
+    await prod.idle(11, 30, { previous: undefined, connectedAt: toMs(20), nextRecordBy: toMs(90) });
+    expect((await readState('A')).follower).toMatchObject({ upToDateAt: at(30), nextRecordBy: at(90) });
   });
 
   it.each([

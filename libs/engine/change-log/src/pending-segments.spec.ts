@@ -54,6 +54,19 @@ describe('pending segments', () => {
     });
   });
 
+  it('date the start of a watch no later than the present, after a clock that was ahead has been corrected', async () => {
+    const nextYearMs = Date.now() + 365 * 86_400_000;
+    pending.recordWatchStart(nextYearMs, 10, nextYearMs);
+    const starts: (number | undefined)[] = [];
+    for (const main of [11, 12]) {
+      pending.addRevision(revision(main), at(100));
+      pending.closeOpenSegment();
+      starts.push((await take()!.buildHeader()).connectedAt);
+    }
+    expect(starts[0]).toBeLessThanOrEqual(Date.now());
+    expect(starts[1]).toBe(starts[0]);
+  });
+
   describe('with an interval of a minute', () => {
     afterEach(() => jest.restoreAllMocks());
 

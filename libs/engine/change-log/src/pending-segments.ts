@@ -246,9 +246,11 @@ export class PendingSegments {
   }
 
   #closeSegment(open: PendingSegment): void {
+    const nowMs = this.#clock.getStoreTimeMs();
+    // The watch may have begun while the store's clock was ahead. Readers distrust a segment with a time in the future.
+    if ((this.#contact.connectedAt ?? 0) > nowMs) this.#contact = { ...this.#contact, connectedAt: nowMs };
     const nextSegmentDeadlineMs =
-      this.#clock.getStoreTimeMs() +
-      this.#heartbeats.recordSegmentAndGetMaxDelayMs(open.revisions.length > 0);
+      nowMs + this.#heartbeats.recordSegmentAndGetMaxDelayMs(open.revisions.length > 0);
     open.liveness = {
       ...open.liveness,
       ...this.#contact,
