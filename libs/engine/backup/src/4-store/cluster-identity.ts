@@ -20,6 +20,8 @@ export interface Newcomer {
   /** Returns the recorded restore that has produced this data. */
   readonly findRecordedRestore: (earlier: SnapshotSummary) => Promise<RecordedRestore | undefined>;
   readonly compareRows: CompareRows;
+  /** Whether this data ends in the first half of the history that a snapshot and its change log hold. */
+  readonly lacksMostWrites: (earlier: SnapshotSummary) => Promise<boolean>;
 }
 
 /** Returns undefined unless both snapshots have a `kube-system` namespace with a readable UID. */
@@ -41,7 +43,11 @@ export async function isSameCluster(
   const hasSameUid = hasSameKubernetesUid(newcomer.keys, earlier);
   if (hasSameUid !== undefined) return hasSameUid;
   const overlap = await newcomer.compareRows(earlier);
-  if (overlap !== undefined && continuesHistory(newcomer, earlier, overlap)) return true;
+  // An application that starts on an empty etcd can write all rows of an early snapshot again.
+  const isStartedAgain = async (): Promise<boolean> =>
+    newcomer.isRolledBack && (await newcomer.lacksMostWrites(earlier));
+  if (overlap !== undefined && continuesHistory(newcomer, earlier, overlap) && !(await isStartedAgain()))
+    return true;
   return (await newcomer.findRecordedRestore(earlier)) !== undefined || (overlap && false);
 }
 

@@ -1,13 +1,19 @@
+import { putSegment, type SnapshotSummary } from '@etcd-kloset/kloset';
+import { encodeRawRows } from '@etcd-kloset/kloset/testing';
+import { type Write } from '@etcd-kloset/snapshot-io/testing';
 import {
   backUp,
   BUMP,
   ON_PROD_HOST,
   recordRestore,
   rows,
+  test,
   useEmptyStore,
 } from '../spec-support/named-backups.ts';
 
 useEmptyStore();
+
+const CENTURY_MINUTES = 100 * 365 * 24 * 60;
 
 describe('a rollback to before the last snapshot', () => {
   it.each([true, false])('needs a confirmation unless its restore was recorded: %s', async (isRecorded) => {
@@ -22,10 +28,61 @@ describe('a rollback to before the last snapshot', () => {
     );
   });
 
+  it('finds its recorded restore although the last snapshot is dated in the future', async () => {
+    const old = await backUp('a', rows('prod', 10, 200));
+    await backUp('a', rows('prod', 10, 900), { minutesLater: CENTURY_MINUTES });
+    await recordRestore(old);
+    const restored = await backUp('a', rows('prod', 10, 200), {
+      minutesLater: 10 - CENTURY_MINUTES,
+      readClusterRevision: () => Promise.resolve(199),
+    });
+    expect([restored.lastUnambiguousId, restored.restoredFrom]).toEqual([undefined, old.id]);
+  });
+
   it('is not confused with a data loss by the record of an unrelated restore', async () => {
     const last = await backUp('a', rows('prod', 10, 200));
     await recordRestore(last);
     expect((await backUp('a', rows('new', 10, 300))).lastUnambiguousId).toBe(last.id);
+  });
+});
+
+describe('a rollback that keeps all rows of the last snapshot', () => {
+  const START_UP = rows('config', 2, 5);
+  const ORDERS = rows('orders', 5, 105).map(({ main, key }) => ({ main, key, value: 'order' }));
+  const backUpLive = (writes: readonly Write[], clusterId = 'a'): Promise<SnapshotSummary> =>
+    backUp(clusterId, writes, {
+      ...ON_PROD_HOST,
+      compactRevision: 0,
+      readClusterRevision: () => Promise.resolve(writes.at(-1)!.main),
+    });
+
+  let first: SnapshotSummary;
+  beforeEach(async () => {
+    first = await backUpLive(START_UP);
+    const seenAt = Date.parse(first.time) + 60_000;
+    const times = { times: [], connectedAt: seenAt, seenAt, upToDateAt: seenAt };
+    const segment = { etcdCluster: 'a', timeline: 1, after: 4, to: 104, before: first.lastRowCrc, ...times };
+    await putSegment(test.cluster, segment, encodeRawRows(ORDERS), new Date(seenAt));
+  });
+
+  it.each([0, 1, 200])(
+    'is a data loss if most writes are gone, also in later backups and with %i new keys',
+    async (count) => {
+      const writes = [...START_UP, ...rows('new', 5, 5 + count)];
+      expect((await backUpLive(writes)).lastUnambiguousId).toBe(first.id);
+      expect((await backUpLive(writes)).lastUnambiguousId).toBe(first.id);
+      expect((await backUpLive([...START_UP, ...ORDERS], 'restored')).lastUnambiguousId).toBeUndefined();
+    },
+  );
+
+  it('is no data loss if its restore was recorded', async () => {
+    await recordRestore(first);
+    expect(await backUpLive(START_UP)).toMatchObject({ restoredFrom: first.id });
+  });
+
+  it('is no data loss if most writes are left', async () => {
+    const summary = await backUpLive([...START_UP, ...ORDERS.slice(0, 60)]);
+    expect([summary.etcd.timeline, summary.lastUnambiguousId]).toEqual([2, undefined]);
   });
 });
 

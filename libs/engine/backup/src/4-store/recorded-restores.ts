@@ -38,7 +38,7 @@ export async function findRecordedRestore(
   data: RestoredData,
   previous: SnapshotSummary,
 ): Promise<RecordedRestore | undefined> {
-  const since = new Date(Date.parse(previous.time) - MAX_RECORD_AGE_MS);
+  const since = new Date(Math.min(Date.parse(previous.time), Date.now()) - MAX_RECORD_AGE_MS);
   const journal = await tolerateDeniedJournal(cluster, listJournal(cluster, { since }));
   const restores = (await readJournalEntries(cluster, BRIEF_ACCESS_ENTRY, journal)).entries.filter(
     ({ body }) => RESTORE_ACTIONS.includes(body.action) && body.snapshot !== undefined,

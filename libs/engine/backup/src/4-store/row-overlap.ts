@@ -3,6 +3,7 @@ import { findCheckpoints, type RowOverlap } from '@etcd-kloset/change-log';
 import {
   checkpointsMatch,
   type Cluster,
+  compareCheckpoints,
   createTableLoader,
   ignoreObjectError,
   iterateLiveRows,
@@ -263,4 +264,22 @@ async function countWritesSharedWithChangeLog(
         sharedCount++;
     }
   return sharedCount;
+}
+
+/** Whether rows that continue a snapshot lack more than half of all revisions that its change log has reached. */
+export async function lacksMostWrites(
+  cluster: Cluster,
+  snapshot: SnapshotSummary,
+  { rows, compactRevision }: { readonly rows: RowSequence | undefined; readonly compactRevision: number },
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  if (rows === undefined) return false;
+  const segments = await readSegmentsAfterSnapshot(cluster, snapshot, signal);
+  const logged = mergeCheckpoints(segments.map(listCheckpoints));
+  const { sharedRevision } = compareCheckpoints(
+    logged,
+    findCheckpoints(rows, compactRevision, new Set(logged.keys())),
+  );
+  const keptRevision = Math.max(snapshot.revision, sharedRevision, compactRevision);
+  return segments.some(({ to }) => to > 2 * keptRevision);
 }

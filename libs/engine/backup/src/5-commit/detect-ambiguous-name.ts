@@ -8,7 +8,11 @@ import {
   skipRejectedCluster,
 } from '../4-store/ambiguous-cluster-name.ts';
 import { hasSameKubernetesUid, type Newcomer } from '../4-store/cluster-identity.ts';
-import { type CompareRows, compareWithSnapshotAndChangeLog } from '../4-store/row-overlap.ts';
+import {
+  type CompareRows,
+  compareWithSnapshotAndChangeLog,
+  lacksMostWrites,
+} from '../4-store/row-overlap.ts';
 import { type ChosenParent, type RecordOptions, type ScannedContent } from './record-inputs.ts';
 
 /** Determines the fields of a summary that say whether it continues the cluster of the earlier snapshots. */
@@ -74,6 +78,7 @@ export async function identifyCluster(
     keys,
     findRecordedRestore: (earlier) => findRecordedRestore(cluster, restoredData, earlier),
     compareRows: compareRowsIncludingChangeLog,
+    lacksMostWrites: (earlier) => lacksMostWrites(cluster, earlier, restoredData, signal),
   };
   const foundId =
     (await findLastUnambiguousSnapshotId(cluster, newSnapshot, previousSnapshot, parent.read)) ??
