@@ -23,11 +23,11 @@ import {
   type Timeline,
   DEFAULT_POLICY,
 } from '@etcd-kloset/kloset';
-import { findAbandonedSegments } from './abandoned-etcd.ts';
 import { type ChangeLogDamage, listChangeLogDamage } from './change-log-damage.ts';
 import {
   describeUncertainTimelineOrder,
   findCurrentTimeline,
+  findMisleadingPieces,
   findNewerImport,
   findNewerSegmentsWithoutBase,
   findNewestSnapshotOrSegment,
@@ -103,11 +103,11 @@ export async function readChangeLogState(
     damage,
     disagreement: memberHashMismatchMessage,
   } = findRestorableTimelineEnd(history, timeline, timeline.snapshots.at(-1)!, damagedSegmentIds, true);
-  const abandoned = findAbandonedSegments(history.timelines);
+  const misleading = findMisleadingPieces(history.timelines);
   // If there are no recent segments, read older ones, so that a follower that died before the latest snapshot is still reported.
   const followerLiveness = findFollowerLiveness(
     history.segments.length > 0
-      ? history.segments.filter((each) => !abandoned.has(each))
+      ? history.segments.filter((each) => !misleading.has(each))
       : await readNewestSegments(cluster, new Date(Date.now() - DEFAULT_POLICY.recoveryWindowMs), signal),
   );
   return {

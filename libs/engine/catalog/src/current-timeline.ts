@@ -3,7 +3,7 @@
  *
  * Invariant: the current timeline is the one that a backup or a follower most recently observed in etcd. An imported
  * file never displaces it, because nothing links a file to the cluster. Nor does a follower of an abandoned etcd, or a
- * segment that a wrong clock has dated in the future.
+ * snapshot or segment that a wrong clock has dated too late.
  */
 import {
   type Cluster,
@@ -11,6 +11,7 @@ import {
   findMisdatedSnapshots,
   type HistoryPiece,
   isDatedInFuture,
+  isSupersededBy,
   recordsEtcdHistory,
   getLastRevision,
   getObservationTimeMs,
@@ -48,23 +49,31 @@ export function getHighestRevision(timeline: Timeline): number {
 }
 
 /**
- * Returns the segments that would make an old timeline look like the current one: those from a follower that still watched an
- * abandoned etcd, and those that a wrong clock has dated in the future.
+ * Returns the pieces that would make an old timeline look like the current one: those from a follower that still watched an
+ * abandoned etcd, and those that a wrong clock has dated in the future or after the start of a later timeline.
  */
-export function findMisleadingSegments(timelines: readonly Timeline[]): ReadonlySet<HistoryPiece> {
+export function findMisleadingPieces(timelines: readonly Timeline[]): ReadonlySet<HistoryPiece> {
   const future = timelines.flatMap(({ segments }) => segments.filter(isDatedInFuture));
-  return new Set([...findAbandonedSegments(timelines), ...future]);
+  const superseded = timelines
+    .flatMap(({ snapshots }) =>
+      snapshots.filter(({ etcd }) => etcd.supersedesUntilMs !== undefined).slice(0, 1),
+    )
+    .flatMap((later) =>
+      timelines.flatMap(listSnapshotsAndSegments).filter((each) => isSupersededBy(each, later)),
+    );
+  return new Set([...findAbandonedSegments(timelines), ...future, ...superseded]);
 }
 
 /** @returns the last import if no snapshot was taken from a running cluster */
 export function findCurrentTimeline(timelines: readonly Timeline[]): Timeline | undefined {
-  const misleading = findMisleadingSegments(timelines);
+  const misleading = findMisleadingPieces(timelines);
   const nonImportedTimelines = timelines
-    .filter((each) => !isImportedFileTimeline(each))
+    .filter((each) => !isImportedFileTimeline(each) && !each.snapshots.every((one) => misleading.has(one)))
     .map((timeline) => ({
       timeline,
       newest: findNewestSnapshotOrSegment({
         ...timeline,
+        snapshots: timeline.snapshots.filter((each) => !misleading.has(each)),
         segments: timeline.segments.filter((each) => !misleading.has(each)),
       }),
     }));
@@ -134,7 +143,8 @@ export function describeUncertainTimelineOrder(
     (each) =>
       getObservationTimeMs(each) <= lastObservedAtMs &&
       lastObservedAtMs < (each.connectedAt ?? 0) &&
-      !isDatedInFuture(each),
+      !isDatedInFuture(each) &&
+      !timeline.snapshots.some((snapshot) => isSupersededBy(each, snapshot)),
   );
   return possiblyNewerSegments.every((each) => timeline.segments.includes(each))
     ? undefined
@@ -169,7 +179,7 @@ export async function readRecentHistory(
   signal: AbortSignal | undefined,
 ): Promise<StoredHistory> {
   const [firstSnapshot] = recent;
-  if (firstSnapshot?.etcd.clusterId !== undefined) {
+  if (firstSnapshot?.etcd.clusterId !== undefined && !isDatedInFuture(firstSnapshot)) {
     const history = await readTimelinesAndAllSegments(cluster, recent, signal);
     const hasFork = history.timelines.some(({ undone }) => undone !== undefined);
     // A segment with a higher revision than the snapshot may be newer even if its time is earlier, because a wrong clock can

@@ -19,7 +19,7 @@ import { MAX_TIME_UNCERTAINTY_MS, sharesClusterIdOrPeerUrl } from '@etcd-kloset/
 import { requireUnambiguousLatest } from '@etcd-kloset/restore';
 import { findAbandonedPeriods } from './abandoned-etcd.ts';
 import {
-  findMisleadingSegments,
+  findMisleadingPieces,
   findNewestSnapshotOrSegment,
   isImportedFileTimeline,
   listSnapshotsAndSegments,
@@ -307,7 +307,7 @@ async function describeTimelineEnd(
   if (isImportedFileTimeline(timeline)) return undefined;
   const hasLaterRevision = getLastRevision(findNewestSnapshotOrSegment(timeline)) > state.revision;
   const lastSeenText = `the cluster was last seen at revision ${state.revision} at ${new Date(state.seenAtMs).toISOString()}`;
-  const misleading = findMisleadingSegments(timelines);
+  const misleading = findMisleadingPieces(timelines);
   const nextTimelineObservation = timelines
     .filter((each) => each !== timeline && !isImportedFileTimeline(each))
     .flatMap((each) =>

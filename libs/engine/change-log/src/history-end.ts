@@ -8,6 +8,8 @@ import {
   ignoreObjectError,
   isBackdatedId,
   isSegment,
+  isSupersededBy,
+  getLatestStatedTimeMs,
   getLastRevision,
   getObservationTimeMs,
   listCheckpoints,
@@ -97,6 +99,7 @@ export async function readHistoryEnd(
           (each) =>
             each.etcdCluster === etcdClusterId &&
             each.timeline !== undefined &&
+            !isSupersededBy(each, snapshot) &&
             (each.timeline === recordedTimelineNumber || !isAfterLaterRollback(each, backup)),
         );
   const getTimelineNumber = (piece: HistoryPiece): number =>
@@ -149,6 +152,21 @@ function isAfterLaterRollback(piece: HistoryPiece, backup: RunningBackup | undef
   if (getLastRevision(piece) >= backup.revision && !followsBump) return false;
   const observedAtMs = getObservationTimeMs(piece) - backup.clockOffsetMs;
   return backup.time.getTime() < observedAtMs && observedAtMs < Date.now() + CLOCK_MARGIN_MS;
+}
+
+/**
+ * Returns `etcd.supersedesUntilMs` for a new snapshot. Times order the timelines, so a snapshot records that it follows those that a
+ * wrong clock has dated later. Its successors repeat that until the wrong time has passed.
+ *
+ * @param nowMs by the store's clock
+ */
+export function findSupersededTimeMs(end: HistoryEnd, timeline: number, nowMs: number): number | undefined {
+  const leftPieces = timeline > end.timeline ? end.pieces : [];
+  const latestMs = Math.max(
+    end.snapshot.etcd.supersedesUntilMs ?? 0,
+    ...leftPieces.map(getLatestStatedTimeMs),
+  );
+  return latestMs > nowMs + CLOCK_MARGIN_MS ? latestMs : undefined;
 }
 
 /** @param earlier pieces of the same timeline, oldest first. They supply the checkpoints before the last piece. */

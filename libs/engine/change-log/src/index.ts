@@ -17,7 +17,7 @@ export {
   findLastUnambiguousBackup,
   findLatestBackup,
 } from './find-backup.ts';
-export { type HistoryEnd, readHistoryEnd } from './history-end.ts';
+export { findSupersededTimeMs, type HistoryEnd, readHistoryEnd } from './history-end.ts';
 export { followCluster } from './follow-cluster.ts';
 export { type FollowOptions } from './follow-options.ts';
 export { collectLeaseTtls } from './lease-ttls.ts';

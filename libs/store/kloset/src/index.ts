@@ -291,7 +291,12 @@ export {
   type StoredHistory,
   type Timeline,
 } from './change-log/timelines.ts';
-export { findMisdatedSnapshots, isDatedInFuture } from './change-log/misdated-pieces.ts';
+export {
+  findMisdatedSnapshots,
+  getLatestStatedTimeMs,
+  isDatedInFuture,
+  isSupersededBy,
+} from './change-log/misdated-pieces.ts';
 export {
   decodeWriteTimes,
   encodeWriteTimes,

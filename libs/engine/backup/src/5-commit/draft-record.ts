@@ -20,6 +20,7 @@ import {
   detectTimeline,
   findCheckpoints,
   type HistoryEnd,
+  findSupersededTimeMs,
   readHistoryEnd,
   type TimelineLink,
 } from '@etcd-kloset/change-log';
@@ -61,7 +62,16 @@ export async function buildSnapshotDraft(
     compareRows,
     scannedContent,
   );
-  const etcdInfoWithTimeline = { ...options.facts.etcd, ...timelineLink, auth: scannedContent.auth };
+  const supersedesUntilMs =
+    storedHistoryEnd &&
+    timelineLink &&
+    findSupersededTimeMs(storedHistoryEnd, timelineLink.timeline, Date.now() + clockOffsetMs);
+  const etcdInfoWithTimeline = {
+    ...options.facts.etcd,
+    ...timelineLink,
+    supersedesUntilMs,
+    auth: scannedContent.auth,
+  };
   const lastRevisionChecksums = findCheckpoints(
     scannedContent.sequence,
     scannedContent.compactRevision,

@@ -94,6 +94,7 @@ export class StoredCluster {
     seconds: readonly number[],
     changes: Partial<SegmentDescription> = {},
     rows: Rows = [],
+    storedSecond?: number,
   ): Promise<string> {
     const { to, writeTimes, receivedMs } = segment(after, seconds);
     const previous = this.#lastSegment?.to === after ? this.#lastSegment.id : undefined;
@@ -109,8 +110,9 @@ export class StoredCluster {
       ...times,
       ...changes,
     };
-    this.clock.now = new Date(seconds.length === 0 ? description.seenAt : receivedMs);
-    const id = await putSegment(this.cluster, description, encodeRawRows(rows), this.clock.now);
+    const closedAt = new Date(seconds.length === 0 ? description.seenAt : receivedMs);
+    this.clock.now = storedSecond === undefined ? closedAt : at(storedSecond);
+    const id = await putSegment(this.cluster, description, encodeRawRows(rows), closedAt);
     this.#lastSegment = { id, to };
     return id;
   }

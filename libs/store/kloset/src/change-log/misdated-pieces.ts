@@ -3,10 +3,15 @@
  * object would look like a rollback. Links outrank clocks: no piece of a history is later than one that continues it.
  */
 import { CLOCK_MARGIN_MS, type SnapshotSummary } from '../format/snapshot-summary.ts';
+import { checkpointsDiffer, checkpointsMatch } from './checkpoints.ts';
 import {
+  compareByObservationTime,
+  findEndCheckpoint,
+  getLastRevision,
   getObservationTimeMs,
   type HistoryPiece,
   isSegment,
+  listCheckpoints,
   recordsEtcdHistory,
 } from './history-evidence.ts';
 import { type SegmentOutline } from './segment-header-summaries.ts';
@@ -86,13 +91,34 @@ export function correctMisdatedSegments(
   });
 }
 
-export function isDatedInFuture(piece: HistoryPiece): boolean {
-  const connectedAt = isSegment(piece) ? (piece.connectedAt ?? 0) : 0;
-  return Math.max(getObservationTimeMs(piece), connectedAt) > Date.now() + TOLERANCE_MS;
+/** The latest time, by the store's clock, at which a piece claims to have seen etcd. */
+export function getLatestStatedTimeMs(piece: HistoryPiece): number {
+  return Math.max(getObservationTimeMs(piece), isSegment(piece) ? (piece.connectedAt ?? 0) : 0);
 }
 
-/** Returns the snapshots that are dated in the future, or later than a snapshot that was taken after them. */
-export function findMisdatedSnapshots(snapshots: readonly SnapshotSummary[]): Set<SnapshotSummary> {
+export function isDatedInFuture(piece: HistoryPiece): boolean {
+  return getLatestStatedTimeMs(piece) > Date.now() + TOLERANCE_MS;
+}
+
+/** Whether a piece of an earlier timeline is dated after a snapshot, although the store already held it when that snapshot was taken. */
+export function isSupersededBy(piece: HistoryPiece, snapshot: SnapshotSummary): boolean {
+  const { timeline = 0, supersedesUntilMs = 0 } = snapshot.etcd;
+  return (
+    ((isSegment(piece) ? piece.timeline : piece.etcd.timeline) ?? Infinity) < timeline &&
+    getObservationTimeMs(snapshot) < getLatestStatedTimeMs(piece) &&
+    getLatestStatedTimeMs(piece) <= supersedesUntilMs
+  );
+}
+
+/**
+ * Returns the snapshots that are dated in the future, or later than a snapshot or segment that continues them.
+ *
+ * @param segments of the same timeline
+ */
+export function findMisdatedSnapshots(
+  snapshots: readonly SnapshotSummary[],
+  segments: readonly SegmentOutline[] = [],
+): Set<SnapshotSummary> {
   const byId = new Map(snapshots.map((each) => [each.id, each]));
   const misdated = new Set(snapshots.filter(isDatedInFuture));
   for (const child of snapshots.filter(
@@ -108,5 +134,39 @@ export function findMisdatedSnapshots(snapshots: readonly SnapshotSummary[]): Se
       misdated.add(each);
     }
   }
-  return misdated;
+  return new Set([...misdated, ...findSnapshotsAfterTheirSuccessors(snapshots, segments)]);
+}
+
+/** A backup that finds later revisions in the store begins a new timeline. If it has not, they were stored after it, whatever the times say. */
+function findSnapshotsAfterTheirSuccessors(
+  snapshots: readonly SnapshotSummary[],
+  segments: readonly SegmentOutline[],
+): SnapshotSummary[] {
+  const laterSegments = segments.filter(recordsEtcdHistory).sort((a, b) => +b.arrived - +a.arrived);
+  const earlierSegments: SegmentOutline[] = [];
+  let storedRevision = 0;
+  return snapshots.toSorted(compareByObservationTime).filter((snapshot) => {
+    const beforeMs = getObservationTimeMs(snapshot) - CLOCK_MARGIN_MS;
+    while (+(laterSegments.at(-1)?.arrived ?? Infinity) < beforeMs) {
+      earlierSegments.push(laterSegments.pop()!);
+      storedRevision = Math.max(storedRevision, earlierSegments.at(-1)!.to);
+    }
+    return (
+      storedRevision > getLastRevision(snapshot) &&
+      // An unverified snapshot may be from a member that was behind.
+      snapshot.proof === 'proven' &&
+      snapshot.etcd.linkedRevision !== undefined &&
+      earlierSegments.some((each) => continuesSnapshot(each, snapshot))
+    );
+  });
+}
+
+function continuesSnapshot(segment: SegmentOutline, snapshot: SnapshotSummary): boolean {
+  const revision = getLastRevision(snapshot);
+  if (revision < segment.after || segment.to <= revision) return false;
+  const checkpoints = [listCheckpoints(segment).get(revision), findEndCheckpoint(snapshot)] as const;
+  // An empty or compacted etcd has no row to compare, and only the first snapshot of a timeline is certain to precede its segments.
+  return snapshot.etcd.linkedRevision === 0
+    ? !checkpointsDiffer(...checkpoints)
+    : checkpointsMatch(...checkpoints);
 }

@@ -81,3 +81,25 @@ describe('two segments with the same timeline number and revision', () => {
     expect(await readRestorableSegments()).toEqual([current]);
   });
 });
+
+it("a segment stays with its base snapshot if the store's clock was set back before the next one arrived", async () => {
+  const baseMs = Date.now() + 8 * 3_600_000;
+  const base = { ...BASE, time: new Date(baseMs).toISOString() };
+  const chain = { etcdCluster: 'a1', timeline: 1, to: 3, times: [], connectedAt: baseMs };
+  const first = await putSegment(
+    cluster,
+    { ...chain, after: 2, before: BASE.lastRowCrc, seenAt: baseMs + 1000 },
+    encodeRawRows([{ main: 3, key: 'a', value: 'a' }]),
+    new Date(baseMs + 1000),
+  );
+  const second = await putSegment(
+    cluster,
+    { ...chain, after: 3, previous: first, seenAt: Date.now() },
+    encodeRawRows([]),
+    new Date(baseMs + 2000),
+  );
+  // When the store is read, its clock is right again, so the snapshot is not dated in the future.
+  const clock = jest.spyOn(Date, 'now').mockReturnValue(baseMs + 60_000);
+  const timelines = await readTimelines(cluster, [base]).finally(() => clock.mockRestore());
+  expect(timelines.map(({ segments }) => segments.map(({ id }) => id))).toEqual([[first, second]]);
+});

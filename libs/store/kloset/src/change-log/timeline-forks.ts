@@ -160,7 +160,7 @@ export async function splitTimelineIntoBranches(
   };
 
   const branches = [new PieceList()];
-  const misdated = findMisdatedSnapshots(snapshots);
+  const misdated = findMisdatedSnapshots(snapshots, segments);
   const orderedPieces = [...snapshots.filter((each) => !misdated.has(each)), ...historySegments].sort(
     compareByObservationTime,
   );

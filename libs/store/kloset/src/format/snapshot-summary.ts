@@ -68,6 +68,8 @@ export const summarySchema = z.object({
     timeline: z.number().int().positive().optional(),
     /** The highest revision that the store already held and that the backup found unchanged in etcd. 0 if there was none. */
     linkedRevision: revision.optional(),
+    /** Set if a wrong clock had dated snapshots or segments of earlier timelines after this snapshot: the latest of their times. */
+    supersedesUntilMs: count.optional(),
     /** The leader's Raft index. `etcdutl snapshot restore` resets it, which reveals a rollback. */
     raftIndex: count.optional(),
     member: z.string().optional(),

@@ -64,6 +64,17 @@ describe('the latest snapshot', () => {
     expect(await doubtAfter(5, 'c1')).toContain('may have lost its data');
   });
 
+  it('is on the timeline that has superseded a later time, also after that time has passed', async () => {
+    const misdated = taken(1, 120, first, { etcd: { ...first.etcd, timeline: 1 } });
+    const findLatestId = async (supersedesUntilMs: number): Promise<string | undefined> => {
+      const etcd = { ...first.etcd, clusterId: 'c2', timeline: 2, supersedesUntilMs };
+      const restored = taken(2.5, 50, misdated, { etcd });
+      return (await ask([first, restored, taken(2, 60, restored, { id: second.id, etcd }), misdated])).id;
+    };
+    expect(await findLatestId(NOW - HOUR)).toBe(second.id);
+    expect(await findLatestId(NOW - 1.5 * HOUR)).toBe(misdated.id);
+  });
+
   it('is never a backdated snapshot', async () => {
     const aside = taken(0, 130, third, { id: newBackdatedId(new Date(NOW)), ...imported });
     expect(await ask([first, aside])).toMatchObject({ id: first.id });

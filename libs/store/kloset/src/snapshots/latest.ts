@@ -131,6 +131,16 @@ async function chooseNewerOfLastTwoSnapshots(
   const lossReportId = await findOverlappingLossReport(ids.slice(0, -1), newestSnapshot, readDated);
   if (lossReportId !== undefined) return { id: lossReportId };
   const previousSnapshot = await readDated(previousId);
+  const { timeline = 0, supersedesUntilMs = 0 } = previousSnapshot?.etcd ?? {};
+  const takenFirst = {
+    id: previousId,
+    doubt: `${id} has a later time, but was taken first: the latest snapshot is ${previousId}`,
+  };
+  if (
+    (newestSnapshot.etcd.timeline ?? Infinity) < timeline &&
+    +parseIdTime(id) <= supersedesUntilMs + CLOCK_MARGIN_MS
+  )
+    return takenFirst;
   const latestOfOverlapping =
     previousSnapshot && chooseLaterOfOverlappingBackups([previousId, previousSnapshot], [id, newestSnapshot]);
   if (latestOfOverlapping !== undefined) return { id: latestOfOverlapping };
@@ -146,10 +156,7 @@ async function chooseNewerOfLastTwoSnapshots(
       previousSnapshot.etcd.timeline !== undefined &&
       previousSnapshot.etcd.timeline === newestSnapshot.etcd.timeline;
     if (isSameTimeline && previousSnapshot.revision < newestSnapshot.revision) return { id };
-    return {
-      id: previousId,
-      doubt: `${id} has a later time, but was taken first: the latest snapshot is ${previousId}`,
-    };
+    return takenFirst;
   }
   if (previousSnapshot !== undefined && wereAllTakenAsFirstBackup(previousSnapshot, newestSnapshot)) {
     const overlapReason = `the first two backups overlapped or used different keys, so ${id} was not compared with ${previousId}`;
