@@ -164,11 +164,7 @@ export class Week {
       );
       for (const { restorePoint } of alarms) {
         if (restorePoint === undefined) continue;
-        const answer = await restore(
-          this.#world,
-          primary,
-          'snapshot' in restorePoint ? { ...restorePoint, time: 'now' } : restorePoint,
-        );
+        const answer = await restore(this.#world, primary, restorePoint);
         ok(
           'states' in answer && answer.states.includes(stateBeforeLoss!),
           `After ${event}, the remedy gives ${describeAnswer(answer)}.`,

@@ -216,6 +216,7 @@ function requireVisibleCluster(
 /** The same error is used for a missing and for a hidden cluster, so that callers cannot tell them apart. */
 export function noSuchClusterError(name: string): PlatformError {
   return new PlatformError('cluster.unknown', `There is no cluster ${JSON.stringify(name)}.`, {
-    advice: 'See GET /v1/clusters for the clusters that your API key can access; names are case-sensitive.',
+    advice:
+      'See GET /v1/clusters for the clusters that your API key can access, and add ?retired=true for the retired ones; names are case-sensitive.',
   });
 }

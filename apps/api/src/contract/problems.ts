@@ -210,7 +210,7 @@ export const problemSchema = z
         detail: 'There is no cluster "prod-7".',
         code: 'cluster.unknown',
         advice:
-          'See GET /v1/clusters for the clusters that your API key can access; names are case-sensitive.',
+          'See GET /v1/clusters for the clusters that your API key can access, and add ?retired=true for the retired ones; names are case-sensitive.',
         instance: 'urn:uuid:0195f3b0-0d1c-7cc3-98c4-dc0c0c07398f',
       },
     ],

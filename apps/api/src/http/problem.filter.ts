@@ -168,7 +168,8 @@ function isHiddenClusterError({ code }: KlosetError): boolean {
 
 function unknownClusterError(): KlosetError {
   return new PlatformError('cluster.unknown', 'There is no such cluster.', {
-    advice: 'See GET /v1/clusters for the clusters that your API key can access; names are case-sensitive.',
+    advice:
+      'See GET /v1/clusters for the clusters that your API key can access, and add ?retired=true for the retired ones; names are case-sensitive.',
   });
 }
 

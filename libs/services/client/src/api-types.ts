@@ -7286,7 +7286,7 @@ export interface components {
        */
       isOutage?: true;
       remedy: string;
-      /** @description The last state before a loss of data: a revision, or the last write that continues a snapshot. */
+      /** @description The last state before a loss of data: a revision, or a snapshot with the time `now`, which is the last write that continues it. */
       restorePoint?: {
         revision?: number;
         /**
@@ -7294,6 +7294,8 @@ export interface components {
          * @example 20261124t193145123z-9f86d081
          */
         snapshot?: string;
+        /** @constant */
+        time?: 'now';
       };
       /**
        * @description A critical problem makes its clusters unhealthy.
@@ -7345,7 +7347,7 @@ export interface components {
      *       "status": 404,
      *       "detail": "There is no cluster \"prod-7\".",
      *       "code": "cluster.unknown",
-     *       "advice": "See GET /v1/clusters for the clusters that your API key can access; names are case-sensitive.",
+     *       "advice": "See GET /v1/clusters for the clusters that your API key can access, and add ?retired=true for the retired ones; names are case-sensitive.",
      *       "instance": "urn:uuid:0195f3b0-0d1c-7cc3-98c4-dc0c0c07398f"
      *     }
      */
@@ -7928,7 +7930,7 @@ export interface components {
        */
       id: string;
       /**
-       * @description Present if the snapshot was taken after etcd lost its data, or if two clusters seem to share this name. It is the id of the last snapshot with the earlier data. `latest` is then refused.
+       * @description Present if the snapshot was taken after etcd lost its data, or if two clusters seem to share this name. It is the id of the last snapshot with the earlier data. A restore of `latest` is then refused.
        * @example 20261124t193145123z-9f86d081
        */
       insteadOf?: string;
@@ -8044,7 +8046,7 @@ export interface components {
        */
       id: string;
       /**
-       * @description Present if the snapshot was taken after etcd lost its data, or if two clusters seem to share this name. It is the id of the last snapshot with the earlier data. `latest` is then refused.
+       * @description Present if the snapshot was taken after etcd lost its data, or if two clusters seem to share this name. It is the id of the last snapshot with the earlier data. A restore of `latest` is then refused.
        * @example 20261124t193145123z-9f86d081
        */
       insteadOf?: string;

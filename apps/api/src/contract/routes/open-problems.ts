@@ -46,11 +46,15 @@ const openProblemSchema = z
       .optional()
       .meta({ description: 'The id that a confirmation of this problem names.' }),
     restorePoint: z
-      .object({ revision: revision.optional(), snapshot: snapshotId.optional() })
+      .object({
+        revision: revision.optional(),
+        snapshot: snapshotId.optional(),
+        time: z.literal('now').optional(),
+      })
       .optional()
       .meta({
         description:
-          'The last state before a loss of data: a revision, or the last write that continues a snapshot.',
+          'The last state before a loss of data: a revision, or a snapshot with the time `now`, which is the last write that continues it.',
       }),
     instructions: z.string().optional().meta({
       description:

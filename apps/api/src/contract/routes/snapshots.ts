@@ -78,7 +78,7 @@ export const alarms = z.array(z.string()).optional().meta({
 
 const insteadOf = snapshotId.optional().meta({
   description:
-    'Present if the snapshot was taken after etcd lost its data, or if two clusters seem to share this name. It is the id of the last snapshot with the earlier data. `latest` is then refused.',
+    'Present if the snapshot was taken after etcd lost its data, or if two clusters seem to share this name. It is the id of the last snapshot with the earlier data. A restore of `latest` is then refused.',
 });
 
 export const snapshotSchema = z

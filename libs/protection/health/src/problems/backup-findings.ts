@@ -116,7 +116,7 @@ function* findRpoProblems(
     yield {
       code: 'backup.in-the-future',
       cause: `${backupDescription} is dated in the future.`,
-      remedy: 'Correct the clock of the host that takes the backups.',
+      remedy: 'Correct the clock of the host that takes the backups, and take a backup.',
     };
   else if (rpoMs !== undefined && ageMs > rpoMs)
     yield {
@@ -164,7 +164,7 @@ function* findEtcdProblems(
       cause: asSentence(dataLoss.message),
       remedy:
         'Restore the cluster to the last write before the loss. If it was rebuilt on purpose, confirm that it is a new cluster.',
-      restorePoint: { snapshot: dataLoss.snapshot },
+      restorePoint: { snapshot: dataLoss.snapshot, time: 'now' },
       action: 'confirm-new-cluster',
       incident,
     };

@@ -32,7 +32,8 @@ export interface Problem {
   readonly remedy: string;
   readonly action?: ProblemAction | undefined;
   /** The last state before a loss of data: a revision, or the last write in the change log after a snapshot. */
-  readonly restorePoint?: { readonly revision: number } | { readonly snapshot: string } | undefined;
+  readonly restorePoint?:
+    { readonly revision: number } | { readonly snapshot: string; readonly time: 'now' } | undefined;
   /** What a mass deletion removed: Kubernetes objects, and the keys under these prefixes. */
   readonly deleted?: { readonly hasObjects: boolean; readonly prefixes: readonly string[] } | undefined;
   /** The token that closes the problem when it is stored as acknowledged. */
