@@ -20,7 +20,7 @@ export interface Newcomer {
   /** Returns the recorded restore that has produced this data. */
   readonly findRecordedRestore: (earlier: SnapshotSummary) => Promise<RecordedRestore | undefined>;
   readonly compareRows: CompareRows;
-  /** Whether this data ends in the first half of the history that a snapshot and its change log hold. */
+  /** Whether this data lacks most of what a snapshot and its change log hold. */
   readonly lacksMostWrites: (earlier: SnapshotSummary) => Promise<boolean>;
 }
 

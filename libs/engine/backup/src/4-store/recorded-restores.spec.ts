@@ -1,6 +1,5 @@
 import { putSegment, type SnapshotSummary } from '@etcd-kloset/kloset';
-import { encodeRawRows } from '@etcd-kloset/kloset/testing';
-import { type Write } from '@etcd-kloset/snapshot-io/testing';
+import { encodeRow, type Write } from '@etcd-kloset/snapshot-io/testing';
 import {
   backUp,
   BUMP,
@@ -46,45 +45,65 @@ describe('a rollback to before the last snapshot', () => {
   });
 });
 
-describe('a rollback that keeps all rows of the last snapshot', () => {
-  const START_UP = rows('config', 2, 5);
-  const ORDERS = rows('orders', 5, 105).map(({ main, key }) => ({ main, key, value: 'order' }));
-  const backUpLive = (writes: readonly Write[], clusterId = 'a'): Promise<SnapshotSummary> =>
-    backUp(clusterId, writes, {
-      ...ON_PROD_HOST,
-      compactRevision: 0,
-      readClusterRevision: () => Promise.resolve(writes.at(-1)!.main),
+describe.each([1, 100])(
+  'a rollback that keeps all rows of the last snapshot (%i keys in each later transaction)',
+  (size) => {
+    const START_UP = rows('config', 2, 5);
+    const ORDERS = rows('orders', 5, 105).map(({ key }, index) => ({
+      main: 5 + Math.floor(index / size),
+      sub: index % size,
+      key,
+      value: 'order',
+    }));
+    const backUpLive = (writes: readonly Write[], clusterId = 'a'): Promise<SnapshotSummary> =>
+      backUp(clusterId, writes, {
+        ...ON_PROD_HOST,
+        compactRevision: 0,
+        readClusterRevision: () => Promise.resolve(writes.at(-1)!.main),
+      });
+
+    let first: SnapshotSummary;
+    function putWrites(after: number, writes: readonly Write[]): Promise<string> {
+      const seenAt = Date.parse(first.time) + 60_000 + after;
+      const times = { times: [], connectedAt: seenAt, seenAt, upToDateAt: seenAt };
+      const segment = { etcdCluster: 'a', timeline: 1, after, to: writes.at(-1)!.main, ...times };
+      const encoded = writes.map((each) => Buffer.concat(encodeRow(each)));
+      const rawRows = {
+        bytes: Buffer.concat(encoded),
+        lengths: Uint32Array.from(encoded, ({ length }) => length),
+        tombstones: new Uint8Array(writes.length),
+      };
+      return putSegment(test.cluster, segment, rawRows, new Date(seenAt));
+    }
+
+    beforeEach(async () => {
+      first = await backUpLive(START_UP);
+      await putWrites(first.revision, ORDERS);
     });
 
-  let first: SnapshotSummary;
-  beforeEach(async () => {
-    first = await backUpLive(START_UP);
-    const seenAt = Date.parse(first.time) + 60_000;
-    const times = { times: [], connectedAt: seenAt, seenAt, upToDateAt: seenAt };
-    const segment = { etcdCluster: 'a', timeline: 1, after: 4, to: 104, before: first.lastRowCrc, ...times };
-    await putSegment(test.cluster, segment, encodeRawRows(ORDERS), new Date(seenAt));
-  });
+    it.each([0, 1, 200])(
+      'is a data loss if most writes are gone, also in later backups and with %i new keys',
+      async (count) => {
+        const writes = [...START_UP, ...rows('new', 5, 5 + count)];
+        expect((await backUpLive(writes)).lastUnambiguousId).toBe(first.id);
+        expect((await backUpLive(writes)).lastUnambiguousId).toBe(first.id);
+        expect((await backUpLive([...START_UP, ...ORDERS], 'restored')).lastUnambiguousId).toBeUndefined();
+      },
+    );
 
-  it.each([0, 1, 200])(
-    'is a data loss if most writes are gone, also in later backups and with %i new keys',
-    async (count) => {
-      const writes = [...START_UP, ...rows('new', 5, 5 + count)];
-      expect((await backUpLive(writes)).lastUnambiguousId).toBe(first.id);
-      expect((await backUpLive(writes)).lastUnambiguousId).toBe(first.id);
-      expect((await backUpLive([...START_UP, ...ORDERS], 'restored')).lastUnambiguousId).toBeUndefined();
-    },
-  );
+    it('is no data loss if its restore was recorded', async () => {
+      await recordRestore(first);
+      expect(await backUpLive(START_UP)).toMatchObject({ restoredFrom: first.id });
+    });
 
-  it('is no data loss if its restore was recorded', async () => {
-    await recordRestore(first);
-    expect(await backUpLive(START_UP)).toMatchObject({ restoredFrom: first.id });
-  });
-
-  it('is no data loss if most writes are left', async () => {
-    const summary = await backUpLive([...START_UP, ...ORDERS.slice(0, 60)]);
-    expect([summary.etcd.timeline, summary.lastUnambiguousId]).toEqual([2, undefined]);
-  });
-});
+    it('is no data loss if most writes are left', async () => {
+      const last = ORDERS.at(-1)!.main;
+      await putWrites(last, [{ main: last + 1, key: '/undone', value: 'order' }]);
+      const summary = await backUpLive([...START_UP, ...ORDERS]);
+      expect([summary.etcd.timeline, summary.lastUnambiguousId]).toEqual([2, undefined]);
+    });
+  },
+);
 
 describe('a database that shares no row with the restored snapshot', () => {
   const ORDINARY = { lease: 0n, isRecorded: true, writes: [BUMP], compactRevision: BUMP.main };

@@ -266,7 +266,7 @@ async function countWritesSharedWithChangeLog(
   return sharedCount;
 }
 
-/** Whether rows that continue a snapshot lack more than half of all revisions that its change log has reached. */
+/** Whether rows that continue a snapshot lack more than half of the bytes that it and its change log hold. */
 export async function lacksMostWrites(
   cluster: Cluster,
   snapshot: SnapshotSummary,
@@ -281,5 +281,12 @@ export async function lacksMostWrites(
     findCheckpoints(rows, compactRevision, new Set(logged.keys())),
   );
   const keptRevision = Math.max(snapshot.revision, sharedRevision, compactRevision);
-  return segments.some(({ to }) => to > 2 * keptRevision);
+  let [keptBytes, lostBytes] = [snapshot.buckets.find(({ name }) => name === 'key')?.bytes ?? 0, 0];
+  for (const { after, to, rowBytes = 0 } of segments.filter((each) => each.after < each.to)) {
+    const estimateBytesAfter = (revision: number): number =>
+      (rowBytes * Math.max(0, to - Math.max(after, revision))) / (to - after);
+    lostBytes += estimateBytesAfter(keptRevision);
+    keptBytes += estimateBytesAfter(snapshot.revision) - estimateBytesAfter(keptRevision);
+  }
+  return lostBytes > keptBytes;
 }
