@@ -91,6 +91,13 @@ describe.each([1, 100])(
       },
     );
 
+    it('is a data loss although a later point was downloaded, unless it has the writes up to that point', async () => {
+      const revision = ORDERS.at(-1)!.main;
+      await recordRestore({ ...first, revision });
+      expect((await backUpLive([...START_UP, ...rows('new', 5, 205)])).lastUnambiguousId).toBe(first.id);
+      expect((await backUpLive([...START_UP, ...ORDERS], 'restored')).restoredTo).toMatchObject({ revision });
+    });
+
     it('is no data loss if its restore was recorded', async () => {
       await recordRestore(first);
       expect(await backUpLive(START_UP)).toMatchObject({ restoredFrom: first.id });

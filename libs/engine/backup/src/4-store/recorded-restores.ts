@@ -10,8 +10,8 @@ import {
   type SnapshotSummary,
   tolerateDeniedJournal,
 } from '@etcd-kloset/kloset';
-import { type RowSequence } from '@etcd-kloset/mvcc';
 import { type Newcomer } from './cluster-identity.ts';
+import { contradictsChangeLog, type NewRows } from './logged-writes.ts';
 import { countRowsUpTo } from './row-overlap.ts';
 
 const RESTORE_ACTIONS = ['restore', 'recover', 'download'];
@@ -20,10 +20,7 @@ const MAX_RECORD_AGE_MS = 7 * 86_400_000;
 /** Each comparison reads the tables of a snapshot. */
 const MAX_RESTORES_COMPARED = 8;
 
-interface RestoredData extends Pick<Newcomer, 'revision' | 'compactRevision' | 'compareRows'> {
-  /** Undefined if the database could not be decoded. */
-  readonly rows: RowSequence | undefined;
-}
+type RestoredData = NewRows & Pick<Newcomer, 'revision' | 'compareRows'>;
 
 export type RecordedRestore = Required<Pick<SnapshotSummary, 'restoredFrom' | 'restoredTo'>>;
 
@@ -53,6 +50,7 @@ export async function findRecordedRestore(
     const restoredRevision = revision ?? summary.revision;
     const overlap = data.revision < restoredRevision ? undefined : await data.compareRows(summary);
     if (overlap === undefined || (overlap.divergedRevision ?? Infinity) <= restoredRevision) continue;
+    if (await contradictsChangeLog(cluster, summary, data, restoredRevision)) continue;
     if (
       overlap.sharedRows > 0 ||
       (overlap.olderRows === 0 && mayBeBumpOfRestore(data, summary, restoredRevision))

@@ -3,7 +3,6 @@ import { findCheckpoints, type RowOverlap } from '@etcd-kloset/change-log';
 import {
   checkpointsMatch,
   type Cluster,
-  compareCheckpoints,
   createTableLoader,
   ignoreObjectError,
   iterateLiveRows,
@@ -264,29 +263,4 @@ async function countWritesSharedWithChangeLog(
         sharedCount++;
     }
   return sharedCount;
-}
-
-/** Whether rows that continue a snapshot lack more than half of the bytes that it and its change log hold. */
-export async function lacksMostWrites(
-  cluster: Cluster,
-  snapshot: SnapshotSummary,
-  { rows, compactRevision }: { readonly rows: RowSequence | undefined; readonly compactRevision: number },
-  signal: AbortSignal | undefined,
-): Promise<boolean> {
-  if (rows === undefined) return false;
-  const segments = await readSegmentsAfterSnapshot(cluster, snapshot, signal);
-  const logged = mergeCheckpoints(segments.map(listCheckpoints));
-  const { sharedRevision } = compareCheckpoints(
-    logged,
-    findCheckpoints(rows, compactRevision, new Set(logged.keys())),
-  );
-  const keptRevision = Math.max(snapshot.revision, sharedRevision, compactRevision);
-  let [keptBytes, lostBytes] = [snapshot.buckets.find(({ name }) => name === 'key')?.bytes ?? 0, 0];
-  for (const { after, to, rowBytes = 0 } of segments.filter((each) => each.after < each.to)) {
-    const estimateBytesAfter = (revision: number): number =>
-      (rowBytes * Math.max(0, to - Math.max(after, revision))) / (to - after);
-    lostBytes += estimateBytesAfter(keptRevision);
-    keptBytes += estimateBytesAfter(snapshot.revision) - estimateBytesAfter(keptRevision);
-  }
-  return lostBytes > keptBytes;
 }

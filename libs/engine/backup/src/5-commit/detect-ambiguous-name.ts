@@ -8,11 +8,8 @@ import {
   skipRejectedCluster,
 } from '../4-store/ambiguous-cluster-name.ts';
 import { hasSameKubernetesUid, type Newcomer } from '../4-store/cluster-identity.ts';
-import {
-  type CompareRows,
-  compareWithSnapshotAndChangeLog,
-  lacksMostWrites,
-} from '../4-store/row-overlap.ts';
+import { type CompareRows, compareWithSnapshotAndChangeLog } from '../4-store/row-overlap.ts';
+import { lacksMostWrites } from '../4-store/logged-writes.ts';
 import { type ChosenParent, type RecordOptions, type ScannedContent } from './record-inputs.ts';
 
 /** Determines the fields of a summary that say whether it continues the cluster of the earlier snapshots. */

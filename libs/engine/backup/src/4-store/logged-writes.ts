@@ -1,0 +1,68 @@
+/* Compares a new database that has the rows of a snapshot with the writes that the change log holds after that snapshot. */
+import { findCheckpoints } from '@etcd-kloset/change-log';
+import {
+  type Cluster,
+  compareCheckpoints,
+  listCheckpoints,
+  mergeCheckpoints,
+  readSegmentsAfterSnapshot,
+  type SegmentOutline,
+  type SnapshotSummary,
+} from '@etcd-kloset/kloset';
+import { type RowSequence } from '@etcd-kloset/mvcc';
+
+export interface NewRows {
+  /** Undefined if the database could not be decoded. */
+  readonly rows: RowSequence | undefined;
+  readonly compactRevision: number;
+}
+
+/** Whether the rows lack more than half of the bytes that the snapshot and its change log hold. @throws StorageError */
+export async function lacksMostWrites(
+  cluster: Cluster,
+  snapshot: SnapshotSummary,
+  data: NewRows,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  if (data.rows === undefined) return false;
+  const segments = await readSegmentsAfterSnapshot(cluster, snapshot, signal);
+  const { sharedRevision } = compareWithSegments(segments, data, Infinity);
+  const keptRevision = Math.max(snapshot.revision, sharedRevision, data.compactRevision);
+  const lostBytes = estimateBytesAfter(segments, keptRevision);
+  const snapshotBytes = snapshot.buckets.find(({ name }) => name === 'key')?.bytes ?? 0;
+  return 2 * lostBytes > snapshotBytes + estimateBytesAfter(segments, snapshot.revision);
+}
+
+/** Whether the rows differ from the change log between the snapshot and a revision. @throws StorageError */
+export async function contradictsChangeLog(
+  cluster: Cluster,
+  snapshot: SnapshotSummary,
+  data: NewRows,
+  untilRevision: number,
+): Promise<boolean> {
+  return (
+    untilRevision > snapshot.revision &&
+    compareWithSegments(await readSegmentsAfterSnapshot(cluster, snapshot), data, untilRevision).hasDiverged
+  );
+}
+
+function compareWithSegments(
+  segments: readonly SegmentOutline[],
+  { rows, compactRevision }: NewRows,
+  untilRevision: number,
+): ReturnType<typeof compareCheckpoints> {
+  const logged = mergeCheckpoints(segments.map(listCheckpoints));
+  const revisions = new Set([...logged.keys()].filter((revision) => revision <= untilRevision));
+  return compareCheckpoints(logged, findCheckpoints(rows, compactRevision, revisions));
+}
+
+/** Assumes that the revisions of a segment have equal sizes. */
+function estimateBytesAfter(segments: readonly SegmentOutline[], revision: number): number {
+  return segments
+    .filter(({ after, to }) => Math.max(after, revision) < to)
+    .reduce(
+      (sum, { after, to, rowBytes = 0 }) =>
+        sum + (rowBytes * (to - Math.max(after, revision))) / (to - after),
+      0,
+    );
+}
