@@ -194,7 +194,14 @@ export function* judgeOffer(
       question.time instanceof Date &&
       answer.code.startsWith('object.') &&
       facts.damagedObjects(SNAPSHOT_OBJECTS).length > 0;
-    if (!isNextOffer && !isBaseDamaged && !facts.hasUncheckedDamage(unreadObjects))
+    // If every snapshot before a data loss is incomplete, the last one is still the best offer.
+    const hasNoIntactBase =
+      refusal.code === 'snapshot.ambiguous' &&
+      answer.code === 'snapshot.incomplete' &&
+      !facts.livePieces.some(
+        ({ id, kind, isIntact }) => kind === 'snapshot' && isIntact && id < refusal.offered!.snapshot!,
+      );
+    if (!isNextOffer && !isBaseDamaged && !hasNoIntactBase && !facts.hasUncheckedDamage(unreadObjects))
       yield 'an offered restore point is refused';
     return;
   }
