@@ -37,13 +37,13 @@ export async function lacksMostWrites(
 export async function contradictsChangeLog(
   cluster: Cluster,
   snapshot: SnapshotSummary,
-  data: NewRows,
+  { rows }: NewRows,
   untilRevision: number,
 ): Promise<boolean> {
-  return (
-    untilRevision > snapshot.revision &&
-    compareWithSegments(await readSegmentsAfterSnapshot(cluster, snapshot), data, untilRevision).hasDiverged
-  );
+  if (untilRevision <= snapshot.revision) return false;
+  const segments = await readSegmentsAfterSnapshot(cluster, snapshot);
+  // A restore that ends leases removes rows as a compaction does, so only the first row of each revision is compared.
+  return compareWithSegments(segments, { rows, compactRevision: untilRevision }, untilRevision).hasDiverged;
 }
 
 function compareWithSegments(

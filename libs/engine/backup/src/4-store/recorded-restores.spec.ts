@@ -98,6 +98,13 @@ describe.each([1, 100])(
       expect((await backUpLive([...START_UP, ...ORDERS], 'restored')).restoredTo).toMatchObject({ revision });
     });
 
+    it('is no data loss if a recorded restore has removed a leased key from a transaction', async () => {
+      const revision = ORDERS.at(-1)!.main;
+      await recordRestore({ ...first, revision });
+      const summary = await backUpLive([...START_UP, ...ORDERS.toSpliced(50, 1)], 'restored');
+      expect([summary.lastUnambiguousId, summary.restoredTo?.revision]).toEqual([undefined, revision]);
+    });
+
     it('is no data loss if its restore was recorded', async () => {
       await recordRestore(first);
       expect(await backUpLive(START_UP)).toMatchObject({ restoredFrom: first.id });
