@@ -36,6 +36,8 @@ await describeWith(requireEtcd(), 'point-in-time recovery', (tools) => {
     prod.json('restore', ...point, '--output', prod.newFile());
 
   it('keeps the histories before and after a rollback apart, although the cluster id stays the same', async () => {
+    // A rollback with other tools that loses most of the data would be reported as a data loss.
+    await put('x'.repeat(1000), 'kept');
     await put('first');
     const base = await prod.saveWithEtcdctl();
     await prod.startFollower();
