@@ -246,3 +246,19 @@ describe('a name stays unambiguous', () => {
     expect((await backUp('a', rows('prod', 10, 20))).lastUnambiguousId).toBeUndefined();
   });
 });
+
+it('an etcd that is empty again under its first id has lost its data, although the last snapshot with that id was empty', async () => {
+  const atRevision = (revision: number): Backup => ({
+    ...ON_PROD_HOST,
+    compactRevision: 0,
+    readClusterRevision: () => Promise.resolve(revision),
+  });
+  const empty = await backUp('a', [], atRevision(1));
+  await recordRestore(empty);
+  const restored = await backUp('restored', [BUMP, ...rows('prod', 1001, 1010)], {
+    ...atRevision(1009),
+    compactRevision: 1005,
+  });
+  expect(restored.restoredFrom).toBe(empty.id);
+  expect((await backUp('a', [], atRevision(1))).lastUnambiguousId).toBe(restored.id);
+});

@@ -147,6 +147,8 @@ export async function findLastUnambiguousSnapshotId(
       return otherClusterSnapshot.id;
     const undoesRestore =
       isReturnToEarlierCluster &&
+      // An etcd that loses its data gets its first id back, and continues a snapshot that was empty.
+      !(hasNoUserData(previous) && (await newSnapshot.compareRows(previous))?.sharedRows === 0) &&
       (otherClusterSnapshot.restoredFrom !== undefined ||
         (await newSnapshot.compareRows(otherClusterSnapshot))?.sharedRows !== 0);
     return undoesRestore || (await descendsFrom(otherClusterSnapshot.id, otherClusterSnapshot)) === true
