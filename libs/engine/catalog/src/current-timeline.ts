@@ -179,9 +179,12 @@ export async function readRecentHistory(
   signal: AbortSignal | undefined,
 ): Promise<StoredHistory> {
   const [firstSnapshot] = recent;
-  if (firstSnapshot?.etcd.clusterId !== undefined && !isDatedInFuture(firstSnapshot)) {
+  if (firstSnapshot?.etcd.clusterId !== undefined) {
     const history = await readTimelinesAndAllSegments(cluster, recent, signal);
     const hasFork = history.timelines.some(({ undone }) => undone !== undefined);
+    const hasWrongTime = history.timelines.some(
+      ({ snapshots, segments }) => findMisdatedSnapshots(snapshots, segments).size > 0,
+    );
     // A segment with a higher revision than the snapshot may be newer even if its time is earlier, because a wrong clock can
     // date a snapshot too late. Only a comparison with the other snapshots reveals that.
     const mayBeNewer = (segment: SegmentOutline): boolean =>
@@ -189,6 +192,7 @@ export async function readRecentHistory(
       (segment.timeline === firstSnapshot.etcd.timeline && segment.to > firstSnapshot.revision);
     if (
       !hasFork &&
+      !hasWrongTime &&
       !hasSegmentOfUnknownAge(history, firstSnapshot) &&
       !findSegmentsWithoutBase(history).some(mayBeNewer)
     )
