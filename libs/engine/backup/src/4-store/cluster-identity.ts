@@ -57,7 +57,8 @@ function continuesHistory(newcomer: Newcomer, earlier: SnapshotSummary, overlap:
   if (storedRows === 0) return !isOtherEtcd;
   // An imported file may be older than the snapshot with which it is compared.
   if (newcomer.etcd.clusterId === undefined && sharedRows > 0) return !hasDiverged;
-  if (newcomer.revision < storedRevision) return false;
+  // The change log after an empty snapshot may have advanced during this backup, which is no rollback.
+  if (newcomer.revision < (newcomer.isRolledBack ? storedRevision : earlier.revision)) return false;
   // The earlier snapshot may come from a corrupt member. A few different rows then show its repair, and no loss of data.
   if (earlier.proof === 'mismatch' && !isOtherEtcd && 2 * sharedRows > olderRows) return true;
   if (hasDiverged) return false;
