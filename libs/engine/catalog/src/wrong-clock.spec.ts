@@ -67,3 +67,14 @@ it('the last write that continues a snapshot from the future is restored after a
   await prod.follow(1, [70], { timeline: 2, connectedAt: toMs(60) });
   expect((await prod.resolve({ name: 'B', second: 'now' }))[0]).toBe('B 12');
 });
+
+it('a heartbeat and an overlapping backup with the clock of a misdated parent are no rollback', async () => {
+  const etcd = { linkedRevision: 10 };
+  await prod.idle(10, 230);
+  await prod.backUp('B', 10, 235, { etcd });
+  await prod.backUp('C', 12, 240, { etcd, parent: prod.snapshots['A']!.id });
+  await prod.backUp('D', 12, 60, { etcd: { linkedRevision: 12 } });
+  await prod.follow(12, [70], { connectedAt: toMs(65) });
+  await prod.idle(13, 300, { connectedAt: toMs(65) });
+  expect(await resolveLatest()).toMatch(/^[CD] 13$/);
+});

@@ -134,7 +134,37 @@ export function findMisdatedSnapshots(
       misdated.add(each);
     }
   }
-  return new Set([...misdated, ...findSnapshotsAfterTheirSuccessors(snapshots, segments)]);
+  return new Set([
+    ...misdated,
+    ...findSnapshotsAfterTheirSuccessors(snapshots, segments),
+    ...findPiecesOfWrongPeriod(snapshots, snapshots),
+  ]);
+}
+
+/**
+ * A parent that is dated after its child shows a period in which the clock was ahead. A piece of that period with a lower revision than
+ * the child had the same clock, even if nothing continues it.
+ */
+export function findPiecesOfWrongPeriod<Piece extends HistoryPiece>(
+  snapshots: readonly SnapshotSummary[],
+  pieces: readonly Piece[],
+): Piece[] {
+  const byId = new Map(snapshots.map((each) => [each.id, each]));
+  return snapshots.flatMap((child) => {
+    const parent = byId.get(child.parent ?? '');
+    const { timeline, linkedRevision = 0 } = child.etcd;
+    if (parent === undefined || linkedRevision === 0 || child.copiedFrom !== undefined) return [];
+    const fromMs = getObservationTimeMs(child) + child.durationMs + CHAIN_TOLERANCE_MS;
+    const untilMs = getObservationTimeMs(parent);
+    if (untilMs <= fromMs) return [];
+    return pieces.filter(
+      (each) =>
+        (isSegment(each) ? each.timeline : each.etcd.timeline) === timeline &&
+        getLastRevision(each) < child.revision &&
+        fromMs < getObservationTimeMs(each) &&
+        getObservationTimeMs(each) < untilMs,
+    );
+  });
 }
 
 /** A backup that finds later revisions in the store begins a new timeline. If it has not, they were stored after it, whatever the times say. */

@@ -27,7 +27,7 @@ import {
 import { readCheckpoints } from './row-checksums.ts';
 import { type SegmentOutline } from './segment-header-summaries.ts';
 import { decodeWriteTimes } from './write-times.ts';
-import { findMisdatedSnapshots } from './misdated-pieces.ts';
+import { findMisdatedSnapshots, findPiecesOfWrongPeriod } from './misdated-pieces.ts';
 
 /** Snapshots and segments that do not contradict each other. */
 export interface Branch {
@@ -160,14 +160,18 @@ export async function splitTimelineIntoBranches(
   };
 
   const branches = [new PieceList()];
-  const misdated = findMisdatedSnapshots(snapshots, segments);
-  const orderedPieces = [...snapshots.filter((each) => !misdated.has(each)), ...historySegments].sort(
-    compareByObservationTime,
-  );
-  // Such a snapshot takes the place that its revision gives it.
-  for (const snapshot of misdated) {
-    const index = orderedPieces.findIndex((each) => getLastRevision(each) > snapshot.revision);
-    orderedPieces.splice(index === -1 ? orderedPieces.length : index, 0, snapshot);
+  const misdated = new Set<HistoryPiece>([
+    ...findMisdatedSnapshots(snapshots, segments),
+    ...findPiecesOfWrongPeriod(snapshots, historySegments),
+  ]);
+  const orderedPieces = [...snapshots, ...historySegments]
+    .filter((each) => !misdated.has(each))
+    .sort(compareByObservationTime);
+  // Such a piece takes the place that its revision gives it.
+  for (const piece of misdated) {
+    const revision = isSegment(piece) ? piece.to : piece.revision;
+    const index = orderedPieces.findIndex((each) => getLastRevision(each) > revision);
+    orderedPieces.splice(index === -1 ? orderedPieces.length : index, 0, piece);
   }
   for (const piece of orderedPieces) {
     const currentBranch = branches.at(-1)!;
