@@ -8,6 +8,7 @@ import {
   type Boot,
 } from '@etcd-kloset/platform';
 import { Inject, Injectable } from '@nestjs/common';
+import { UNKNOWN_CLUSTER_ADVICE } from '../contract/problems.ts';
 import { InventoryService } from '../inventory/inventory.service.ts';
 import { redisUnavailableError, RedisMonitor, withRedisTimeout } from '../redis/redis-monitor.ts';
 import { noteUsedBackup } from '../request-access.ts';
@@ -216,7 +217,6 @@ function requireVisibleCluster(
 /** The same error is used for a missing and for a hidden cluster, so that callers cannot tell them apart. */
 export function noSuchClusterError(name: string): PlatformError {
   return new PlatformError('cluster.unknown', `There is no cluster ${JSON.stringify(name)}.`, {
-    advice:
-      'See GET /v1/clusters for the clusters that your API key can access, and add ?retired=true for the retired ones; names are case-sensitive.',
+    advice: UNKNOWN_CLUSTER_ADVICE,
   });
 }

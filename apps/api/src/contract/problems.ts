@@ -175,6 +175,9 @@ export const TITLES: Readonly<Record<ProblemStatus, string>> = {
   504: 'Timeout',
 };
 
+export const UNKNOWN_CLUSTER_ADVICE =
+  'See GET /v1/clusters for the clusters that your API key can access, and add ?retired=true for the retired ones; names are case-sensitive.';
+
 /** RFC 9457. */
 export const problemSchema = z
   .object({
@@ -209,8 +212,7 @@ export const problemSchema = z
         status: 404,
         detail: 'There is no cluster "prod-7".',
         code: 'cluster.unknown',
-        advice:
-          'See GET /v1/clusters for the clusters that your API key can access, and add ?retired=true for the retired ones; names are case-sensitive.',
+        advice: UNKNOWN_CLUSTER_ADVICE,
         instance: 'urn:uuid:0195f3b0-0d1c-7cc3-98c4-dc0c0c07398f',
       },
     ],

@@ -7,7 +7,13 @@ import { type Boot, PlatformError, WIDER_KEY_NEEDED, BOOT, type FileNames } from
 import { type ArgumentsHost, Catch, type ExceptionFilter, NotFoundException, Inject } from '@nestjs/common';
 import { type Request, type Response } from 'express';
 import { ApiError, type ValidationIssue } from '../api-error.ts';
-import { type Problem, type ProblemStatus, getHttpStatusForCode, TITLES } from '../contract/problems.ts';
+import {
+  type Problem,
+  type ProblemStatus,
+  getHttpStatusForCode,
+  TITLES,
+  UNKNOWN_CLUSTER_ADVICE,
+} from '../contract/problems.ts';
 import { ROUTES } from '../contract/route-table.ts';
 import { FILE_NAMES } from './secret-paths-token.ts';
 import { getRequestContext } from './operation.ts';
@@ -168,8 +174,7 @@ function isHiddenClusterError({ code }: KlosetError): boolean {
 
 function unknownClusterError(): KlosetError {
   return new PlatformError('cluster.unknown', 'There is no such cluster.', {
-    advice:
-      'See GET /v1/clusters for the clusters that your API key can access, and add ?retired=true for the retired ones; names are case-sensitive.',
+    advice: UNKNOWN_CLUSTER_ADVICE,
   });
 }
 
