@@ -155,8 +155,8 @@ function isAfterLaterRollback(piece: HistoryPiece, backup: RunningBackup | undef
 }
 
 /**
- * Returns `etcd.supersedesUntilMs` for a new snapshot. Times order the timelines, so a snapshot records that it follows those that a
- * wrong clock has dated later. Its successors repeat that until the wrong time has passed.
+ * Returns `etcd.supersedesUntilMs` for a new snapshot. Readers choose the current timeline by time, so they must be told
+ * if an earlier timeline has times in the future. Each later snapshot inherits the value until that time has passed.
  *
  * @param nowMs by the store's clock
  */

@@ -20,7 +20,7 @@ export interface Newcomer {
   /** Returns the recorded restore that has produced this data. */
   readonly findRecordedRestore: (earlier: SnapshotSummary) => Promise<RecordedRestore | undefined>;
   readonly compareRows: CompareRows;
-  /** Whether this data lacks most of what a snapshot and its change log hold. */
+  /** Whether the new snapshot lacks most of the data in an earlier snapshot and the change log after it. */
   readonly lacksMostWrites: (earlier: SnapshotSummary) => Promise<boolean>;
 }
 

@@ -17,7 +17,7 @@ export interface NewRows {
   readonly compactRevision: number;
 }
 
-/** Whether the rows lack more than half of the bytes that the snapshot and its change log hold. @throws StorageError */
+/** Whether a rollback has removed more than half of the stored data, in bytes of the snapshot and the later segments. @throws StorageError */
 export async function lacksMostWrites(
   cluster: Cluster,
   snapshot: SnapshotSummary,
@@ -33,7 +33,7 @@ export async function lacksMostWrites(
   return 2 * lostBytes > snapshotBytes + estimateBytesAfter(segments, snapshot.revision);
 }
 
-/** Whether the rows differ from the change log between the snapshot and a revision. @throws StorageError */
+/** Whether the new database and the change log have different writes for a revision up to `untilRevision`. @throws StorageError */
 export async function contradictsChangeLog(
   cluster: Cluster,
   snapshot: SnapshotSummary,
@@ -56,7 +56,7 @@ function compareWithSegments(
   return compareCheckpoints(logged, findCheckpoints(rows, compactRevision, revisions));
 }
 
-/** Assumes that the revisions of a segment have equal sizes. */
+/** A segment records only its total size, so each of its revisions counts with an equal share. */
 function estimateBytesAfter(segments: readonly SegmentOutline[], revision: number): number {
   return segments
     .filter(({ after, to }) => Math.max(after, revision) < to)

@@ -91,7 +91,7 @@ export function correctMisdatedSegments(
   });
 }
 
-/** The latest time, by the store's clock, at which a piece claims to have seen etcd. */
+/** Returns the observation time of a snapshot or segment, or the time at which its follower connected if that is later. */
 export function getLatestStatedTimeMs(piece: HistoryPiece): number {
   return Math.max(getObservationTimeMs(piece), isSegment(piece) ? (piece.connectedAt ?? 0) : 0);
 }
@@ -142,8 +142,8 @@ export function findMisdatedSnapshots(
 }
 
 /**
- * A parent that is dated after its child shows a period in which the clock was ahead. A piece of that period with a lower revision than
- * the child had the same clock, even if nothing continues it.
+ * If a snapshot's parent has a later time than the snapshot itself, the clock was ahead when the parent was taken. Returns the snapshots
+ * or segments that are dated between the two but have a lower revision than the child, because that clock dated them too.
  */
 export function findPiecesOfWrongPeriod<Piece extends HistoryPiece>(
   snapshots: readonly SnapshotSummary[],
@@ -167,7 +167,10 @@ export function findPiecesOfWrongPeriod<Piece extends HistoryPiece>(
   });
 }
 
-/** A backup that finds later revisions in the store begins a new timeline. If it has not, they were stored after it, whatever the times say. */
+/**
+ * Returns the snapshots that are dated later than the arrival of a segment that continues them. Had the segment really been in the
+ * store first, the backup would have seen a rollback and begun a new timeline.
+ */
 function findSnapshotsAfterTheirSuccessors(
   snapshots: readonly SnapshotSummary[],
   segments: readonly SegmentOutline[],

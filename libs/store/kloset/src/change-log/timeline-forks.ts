@@ -167,7 +167,7 @@ export async function splitTimelineIntoBranches(
   const orderedPieces = [...snapshots, ...historySegments]
     .filter((each) => !misdated.has(each))
     .sort(compareByObservationTime);
-  // Such a piece takes the place that its revision gives it.
+  // A misdated snapshot or segment cannot be sorted by time, so it goes before the first one with a higher revision.
   for (const piece of misdated) {
     const revision = isSegment(piece) ? piece.to : piece.revision;
     const index = orderedPieces.findIndex((each) => getLastRevision(each) > revision);
