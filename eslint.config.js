@@ -4,7 +4,6 @@ import hooks from 'eslint-plugin-react-hooks';
 import tseslint from 'typescript-eslint';
 import { absentTextExists } from './tools/lint/absent-text-exists.ts';
 import { noFolderCycle } from './tools/lint/no-folder-cycle.ts';
-import { ensureProjectTsconfig, listProjects } from './tools/project-tsconfig.ts';
 
 /** Services and queues stay out of the engine: it must run in one process without Redis. */
 const serviceLibraries = {
@@ -238,10 +237,10 @@ const layers = [
 
 export default tseslint.config(
   { ignores: ['**/dist/**', '**/node_modules/**', '**/.nx/**', '**/.cache/**', '**/coverage/**', 'tmp/**'] },
-  ...tseslint.configs.strictTypeChecked.map((config) => ({ ...config, files: ['**/*.{ts,tsx}'] })),
+  // The rules that need types are in .oxlintrc.json.
+  ...tseslint.configs.strict.map((config) => ({ ...config, files: ['**/*.{ts,tsx}'] })),
   {
     files: ['**/*.{ts,tsx}'],
-    languageOptions: { parserOptions: { project: './tsconfig.json', tsconfigRootDir: import.meta.dirname } },
     plugins: {
       '@nx': nx,
       house: { rules: { 'no-folder-cycle': noFolderCycle, 'absent-text-exists': absentTextExists } },
@@ -255,29 +254,10 @@ export default tseslint.config(
       ],
       // A Nest module is an empty class with a decorator.
       '@typescript-eslint/no-extraneous-class': ['error', { allowWithDecorator: true }],
-      '@typescript-eslint/no-floating-promises': 'error',
-      '@typescript-eslint/no-misused-promises': 'error',
-      '@typescript-eslint/switch-exhaustiveness-check': [
-        'error',
-        { considerDefaultExhaustiveForUnions: true, requireDefaultForNonUnion: true },
-      ],
       '@typescript-eslint/consistent-type-imports': ['error', { fixStyle: 'inline-type-imports' }],
-      '@typescript-eslint/restrict-template-expressions': [
-        'error',
-        { allowNumber: true, allowBoolean: true, allowNever: true, allow: [{ name: ['URL'], from: 'lib' }] },
-      ],
       '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_', varsIgnorePattern: '^_' }],
-      // An annotation documents a signature even where TypeScript could infer it.
-      '@typescript-eslint/no-unnecessary-type-annotations': 'off',
-      // A transform of Zod returns `z.NEVER` after it has added an issue.
-      '@typescript-eslint/no-unsafe-never': 'off',
       // The engine indexes byte arrays in hot loops whose bounds are already checked.
       '@typescript-eslint/no-non-null-assertion': 'off',
-      '@typescript-eslint/no-confusing-void-expression': ['error', { ignoreArrowShorthand: true }],
-      '@typescript-eslint/no-unnecessary-condition': [
-        'error',
-        { allowConstantLoopConditions: 'only-allowed-literals' },
-      ],
       'no-restricted-syntax': ['error', ...restrictedSyntax],
       eqeqeq: 'error',
       'no-console': 'error',
@@ -329,15 +309,9 @@ export default tseslint.config(
     ignores: [...testFiles, 'apps/{cli,console,controller}/**', 'libs/services/jobs/src/queues/**'],
     rules: { 'no-restricted-syntax': ['error', ...restrictedSyntax, ...bullmqInternals] },
   },
-  // Loading the types of the whole repository is faster than loading each project's, but only if all files are linted.
-  ...(process.env.LINT_ALL === 'true' ? [] : listProjects()).map((folder) => ({
-    files: [`${folder}/**/*.ts`],
-    languageOptions: { parserOptions: { project: ensureProjectTsconfig([folder]) } },
-  })),
   {
     ...hooks.configs.flat.recommended,
     files: ['apps/console/src/**/*.{ts,tsx}'],
-    languageOptions: { parserOptions: { project: './apps/console/tsconfig.json' } },
   },
   {
     files: ['tools/**/*.ts', 'test/**/*.ts'],

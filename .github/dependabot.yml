@@ -9,10 +9,9 @@ updates:
       minor-and-patch:
         update-types: [minor, patch]
     ignore:
-      # The pinned Node changes its major version together with .nvmrc and the Dockerfile.
+      # The pinned Node and its types change their major version together with .nvmrc and the Dockerfile.
       - dependency-name: node-linux-*
         update-types: ['version-update:semver-major']
-      # The types follow the Node of the release archives: see apps/cli/bundle.ts.
       - dependency-name: '@types/node'
         update-types: ['version-update:semver-major']
   - package-ecosystem: npm

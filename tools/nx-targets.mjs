@@ -31,7 +31,7 @@ function defineTargets(root, workspaceRoot) {
   if (root === 'test') return defineWorkspaceTargets();
   return {
     build: defineBuild(root, workspaceRoot),
-    lint: cachedTarget(`eslint --max-warnings 0 ${root}`, ['lintSetup']),
+    lint: cachedTarget(`oxlint ${root} && eslint --max-warnings 0 ${root}`, ['lintSetup']),
     test: cachedTarget(`node tools/jest.ts ${root}/ --selectProjects unit int --passWithNoTests`, [
       'testSetup',
       ...(EXTRA_TEST_INPUTS[root] ?? []),
@@ -50,7 +50,7 @@ function defineWorkspaceTargets() {
   const everything = ['{workspaceRoot}/**/*'];
   return {
     build: { executor: 'nx:noop' },
-    lint: cachedTarget('eslint --max-warnings 0 test tools', everything),
+    lint: cachedTarget('oxlint test tools && eslint --max-warnings 0 test tools', everything),
     test: cachedTarget('node tools/jest.ts tools/ --selectProjects unit', [...everything, 'testSetup']),
     typecheck: cachedTarget('node tools/typecheck-project.ts test tools', everything),
   };

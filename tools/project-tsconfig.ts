@@ -1,16 +1,8 @@
-/* Gives the type checker and ESLint a TypeScript configuration that loads one project, and only what it imports. */
-import { existsSync, globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+/* Gives the type checker a TypeScript configuration that loads one project, and only what it imports. */
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 const ROOT = path.resolve(import.meta.dirname, '..');
-
-/** Lists the folders that use the repository's `tsconfig.json`. The console has its own, with the types of the browser. */
-export function listProjects(): string[] {
-  const packages = globSync('{apps,libs/*}/*/package.json', { cwd: ROOT }).map((file) => path.dirname(file));
-  return [...packages, 'test', 'tools'].filter(
-    (folder) => !existsSync(path.join(ROOT, folder, 'tsconfig.json')),
-  );
-}
 
 /** Returns the path of a configuration for these folders, and writes it if necessary. */
 export function ensureProjectTsconfig(folders: readonly string[]): string {

@@ -5,7 +5,7 @@
  *   npx node apps/cli/build.ts [OUTPUT_FOLDER_IN_THE_REPOSITORY [NAME=FILE of an extra test program]…]
  */
 import { existsSync } from 'node:fs';
-import { readdir, rm, writeFile } from 'node:fs/promises';
+import { cp, readdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { build, type Metafile, type Plugin } from 'esbuild';
 import { importByFile } from './bypass-library-indexes.ts';
@@ -75,6 +75,11 @@ export async function bundleProgram(
   );
   const packageFolders = findBundledPackages([programMetafile, workerMetafile], root);
   await writeFile(path.join(folder, LICENCES), formatLicences(packageFolders));
+  // The npm package is the same for all platforms, so the program gets the library for each. See libatomic/README.md.
+  await cp(path.join(import.meta.dirname, 'libatomic'), folder, {
+    recursive: true,
+    filter: (file) => !file.endsWith('.md'),
+  });
 }
 
 async function runEsbuild(entryPoints: Record<string, string>, folder: string): Promise<Metafile> {
@@ -87,8 +92,7 @@ async function runEsbuild(entryPoints: Record<string, string>, folder: string): 
     splitting: true,
     format: 'esm',
     platform: 'node',
-    // The release archives run the program on Node 24: see bundle.ts.
-    target: 'node24',
+    target: 'node26',
     external: [NATIVE_PACKAGE, ...OPTIONAL_NATIVE, ...NEST_OPTIONAL],
     plugins: [httpWithoutFetch, inlinePackageFiles, importByFile],
     // Drop imports that contain only types.

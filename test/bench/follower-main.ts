@@ -1,4 +1,4 @@
-import { once } from 'node:events';
+import { type EventEmitter, once } from 'node:events';
 import { backupCluster } from '@etcd-kloset/backup';
 import {
   clusterByName,
@@ -30,7 +30,7 @@ export interface FollowerReport {
 
 // Runs continuous backup until the next message, and reports its CPU time.
 const [{ store, bundle, cluster, endpoints, everyMs, takesExtraBases = false }] = (await once(
-  process,
+  process as EventEmitter,
   'message',
 )) as [FollowerOrder];
 const ending = new AbortController();
@@ -63,4 +63,4 @@ await followCluster({
   note: () => report(0),
   onStored: ({ revision }) => report(revision),
 });
-process.disconnect();
+process.disconnect!();

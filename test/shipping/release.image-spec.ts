@@ -84,6 +84,9 @@ await describeWith(provideTool('helm'), 'a release', ({ programs }) => {
         const { version } = packages[`apps/cli/node_modules/${name}`] ?? packages[`node_modules/${name}`]!;
         expect(components).toContainEqual(expect.objectContaining({ name, version }));
       }
+      expect(components).toContainEqual(
+        expect.objectContaining({ purl: 'pkg:deb/debian/libatomic1@10.2.1-6' }),
+      );
       expect(versions.has('jest')).toBe(false);
     });
   });

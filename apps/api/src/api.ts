@@ -97,7 +97,7 @@ async function createApplication(module: DynamicModule, boot: Boot): Promise<Nes
   // The X.509 library is loaded only if it is needed.
   const certificate = tls && (await (await import('./http/issue-certificate.ts')).issueCertificate(tls));
   const expressAdapter = new ExpressAdapter(createExpressApp(boot));
-  // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- Nest's options are a plain object
+  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- Nest's options are a plain object
   const app = await NestFactory.create<NestExpressApplication>(module, expressAdapter, {
     // Bodies are read only after authorization, see `read-body.ts`.
     bodyParser: false,

@@ -4,6 +4,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readFileSync,
+  realpathSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -69,6 +70,18 @@ await describeWith(requireEtcd(), 'the release archive and the Debian package', 
 
   it('runs from any folder, through a link, with nothing on PATH', async () => {
     expect(await kloset('--version')).toEqual({ code: 0, stdout: `etcd-kloset ${version}\n`, stderr: '' });
+  });
+
+  it('runs the tested version of Node with its own libatomic, which needs no newer glibc than Node', async () => {
+    const lib = path.join(path.dirname(realpathSync(launcher)), 'lib');
+    expect((await run(path.join(lib, 'node'), ['--version'])).stdout).toBe(`${process.version}\n`);
+    // With this variable, the dynamic loader reports the libraries that it has loaded.
+    const { stderr } = await runProcess(launcher, ['--version'], { env: { LD_DEBUG: 'libs' } });
+    expect(stderr.match(/(?<=calling init: ).*libatomic.*/g)).toEqual([path.join(lib, 'libatomic.so.1')]);
+    const glibcVersions = readFileSync(path.join(lib, 'libatomic.so.1'), 'latin1').match(
+      /(?<=GLIBC_2\.)\d+/g,
+    )!;
+    expect(Math.max(...glibcVersions.map(Number))).toBeLessThanOrEqual(28);
   });
 
   it('includes the Node, native code and worker threads that a backup and a restore need', async () => {
@@ -140,7 +153,7 @@ await describeWith(requireEtcd(), 'the release archive and the Debian package', 
         path.join(system, 'usr/lib/etcd-kloset/THIRD-PARTY-LICENSES.txt'),
         'utf8',
       );
-      for (const name of ['Node.js', '@node-rs/crc32', 'commander'])
+      for (const name of ['Node.js', 'libatomic1', '@node-rs/crc32', 'commander'])
         expect(licences).toMatch(new RegExp(`^${name} \\d`, 'm'));
       const completion = path.join(system, 'usr/share/bash-completion/completions/etcd-kloset');
       const asked = 'COMP_WORDS=(etcd-kloset keys wr) COMP_CWORD=2; _etcd_kloset; echo "${COMPREPLY[@]}"';

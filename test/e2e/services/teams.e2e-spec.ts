@@ -140,7 +140,7 @@ await describeWith(tools, 'teams that share the services', ([{ programs }, redis
         ],
         providers: [PaymentsProcessor],
       },
-      // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- Nest's options are a plain object
+      // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- Nest's options are a plain object
       { logger: false },
     );
     await backUp(clientOf(system), 'search-1');

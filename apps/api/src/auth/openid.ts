@@ -159,7 +159,7 @@ async function callTokenEndpoint<Result>(
 
 /** Reads the provider's metadata. People sign in rarely, so it is not cached. */
 async function discoverProvider(provider: Provider, method?: Method): Promise<Configuration> {
-  // eslint-disable-next-line @typescript-eslint/no-deprecated -- marked as deprecated only to make its use stand out
+  // oxlint-disable-next-line typescript/no-deprecated -- marked as deprecated only to make its use stand out
   const { allowInsecureRequests, ClientSecretBasic, ClientSecretPost, customFetch, discovery, None } =
     await importOpenIdClient();
   const { issuer, clientId } = provider;

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { connect, createServer } from 'node:http2';
+import { connect, createServer, type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo } from 'node:net';
 import { type EtcdConnection } from '@etcd-kloset/etcd';
 import { describeWith, EtcdCluster, requireEtcd, reserveFreePorts } from '@etcd-kloset/testing';
@@ -11,7 +11,7 @@ async function startGateway(
   deniedMethod: string,
 ): Promise<{ url: string; close(): void }> {
   const member = connect(memberUrl);
-  const server = createServer().on('stream', (stream, headers) => {
+  const server = createServer().on('stream', (stream: ServerHttp2Stream, headers) => {
     stream.on('error', () => undefined);
     if (headers[':path']?.endsWith(`/${deniedMethod}`) === true) {
       const status = { 'grpc-status': '7', 'grpc-message': 'permission denied' };

@@ -15,7 +15,7 @@ function sampleView(keys: readonly string[]): KeyView {
     revision: 1,
     compactRevision: 1,
     kubernetesPrefixes: [],
-    // eslint-disable-next-line @typescript-eslint/require-await -- as the interface has it
+    // oxlint-disable-next-line typescript/require-await -- as the interface has it
     async *entries(range = {}) {
       const { from = '', to = '\uffff' } = toKeyBounds(range);
       for (const entry of entries) if (entry.latin1Key >= from && entry.latin1Key < to) yield [entry];

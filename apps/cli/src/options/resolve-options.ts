@@ -91,7 +91,7 @@ export function readGivenOption(
 function readFromCommandLine(name: string, option: Option<unknown>, raw: unknown): SourcedValue {
   if (raw === undefined) return undefined;
   const source = 'command line';
-  if (option.kind === 'flag') return { value: raw as boolean, source };
+  if (option.kind === 'flag') return { value: raw, source };
   const parseValue = (text: string): unknown => parseOptionValue(option, text, toFlagName(name));
   if (option.kind === 'value')
     return { value: parseValue([raw as string | string[]].flat().at(-1)!), source };

@@ -144,6 +144,7 @@ async function waitForDrainAndCheckOpen(
   stream: NodeJS.WritableStream & { readonly writableNeedDrain?: boolean },
 ): Promise<boolean> {
   // `main.ts` reports stream errors.
+  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- every stream is an EventEmitter
   if (stream.writableNeedDrain === true) await once(stream, 'drain').catch(() => undefined);
   return stream.writable;
 }

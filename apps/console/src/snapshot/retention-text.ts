@@ -24,6 +24,7 @@ export function formatKeepReasons(reasons: readonly string[]): string {
 export function formatRetentionRules(rules: RetentionRules | undefined): string {
   if (rules === undefined) return 'Keep all snapshots';
   const { keepWithin, timeZone, ...counts } = rules;
+  // oxlint-disable-next-line typescript/no-useless-default-assignment -- a rule that is not set can be present as undefined
   const ruleTexts = Object.entries(counts).flatMap(([name, count = 0]) =>
     count === 0
       ? []

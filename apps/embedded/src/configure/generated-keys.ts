@@ -99,6 +99,6 @@ export async function readOrCreateDefinitionKeys(
   } finally {
     await storage.close();
   }
-  await writePublicFile(publicKeyFile, publicKey.export({ type: 'spki', format: 'pem' }).toString());
+  await writePublicFile(publicKeyFile, publicKey.export({ type: 'spki', format: 'pem' }));
   return { signingKeyFile, publicKeyFile };
 }

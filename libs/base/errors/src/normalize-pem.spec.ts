@@ -2,8 +2,8 @@ import { generateKeyPairSync } from 'node:crypto';
 import { normalizePem } from './normalize-pem.ts';
 
 const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-const first = privateKey.export({ type: 'sec1', format: 'pem' }).toString();
-const pem = first + publicKey.export({ type: 'spki', format: 'pem' }).toString();
+const first = privateKey.export({ type: 'sec1', format: 'pem' });
+const pem = first + publicKey.export({ type: 'spki', format: 'pem' });
 
 describe('normalizePem', () => {
   it.each([
@@ -27,9 +27,7 @@ describe('normalizePem', () => {
     ['a bundle whose last block is cut off', pem.slice(0, -40)],
     [
       'an encrypted key',
-      privateKey
-        .export({ type: 'sec1', format: 'pem', cipher: 'aes-128-cbc', passphrase: 'secret' })
-        .toString(),
+      privateKey.export({ type: 'sec1', format: 'pem', cipher: 'aes-128-cbc', passphrase: 'secret' }),
     ],
   ])('leaves %s unchanged', (_form, text) => {
     expect(normalizePem(text)).toBe(text);

@@ -18,7 +18,7 @@ interface HostOptions {
 
 export function generateServiceAccountKey(): string {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
-  return privateKey.export({ type: 'sec1', format: 'pem' }).toString();
+  return privateKey.export({ type: 'sec1', format: 'pem' });
 }
 
 export class KubeadmHost {

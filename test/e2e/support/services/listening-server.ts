@@ -1,4 +1,4 @@
-import { createServer, type Http2Server, type ServerHttp2Session } from 'node:http2';
+import { createServer, type Http2Server, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo } from 'node:net';
 
 /** An uncompressed gRPC message of length zero, in which every field has its default value. */
@@ -18,7 +18,7 @@ export class ListeningServer {
       this.#sessions.add(session);
       session.once('close', () => this.#sessions.delete(session));
     });
-    server.on('stream', (stream) => {
+    server.on('stream', (stream: ServerHttp2Stream) => {
       stream.on('error', () => undefined);
       stream.on('data', (bytes: Buffer) => (this.#heard += bytes.toString('latin1')));
       stream.on('end', () => {

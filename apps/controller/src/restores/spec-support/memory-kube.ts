@@ -41,7 +41,7 @@ export class MemoryKube {
     return this.#version;
   }
 
-  // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- the caller knows the kind at the path
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the caller knows the kind at the path
   read<Item = KubeObject>(path: string): Item | undefined {
     return this.#resourceOf(path).get(path) as Item | undefined;
   }
@@ -52,7 +52,7 @@ export class MemoryKube {
   }
 
   /** Creates an object, or applies a merge patch to it. A deleted object disappears with its last finalizer. */
-  // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- the caller knows the kind at the path
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- the caller knows the kind at the path
   apply<Item = KubeObject>(path: string, patch: object): Item {
     const before = this.read<Stored>(path);
     const base = before ?? { metadata: this.#newMetadata(path) };

@@ -35,7 +35,7 @@ export function listIdentityFiles(files: readonly AttachedFile[], host: HostIden
 
 function namesHost(certificate: X509Certificate, { name, address }: HostIdentity): boolean {
   if (certificate.ca) return false;
-  // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- a certificate can have no subject at all
+  // oxlint-disable-next-line typescript/no-unnecessary-condition -- a certificate can have no subject at all
   const commonName = /^CN=(.*)$/m.exec(certificate.subject ?? '')?.[1];
   const altNames = certificate.subjectAltName?.split(', ') ?? [];
   return (

@@ -1,10 +1,10 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { KlosetError, formatShellCommand } from '@etcd-kloset/errors';
+import { KlosetError } from '@etcd-kloset/errors';
 import { getNohupSpawnOptions } from '@etcd-kloset/snapshot-io';
 import { RecoverError } from '../errors.ts';
 import { type HostReport } from '../host-context.ts';
 import { type WaitNotices } from '../wait-notices.ts';
-import { installProgram } from './install-program.ts';
+import { buildNodeScript, installProgram } from './install-program.ts';
 import {
   AGENT_GREETING,
   encodeFrame,
@@ -49,7 +49,7 @@ const SSH_FAILED = 255;
 const CLOSE_MS = 15_000;
 
 /** One ssh session, in which this program's agent runs as root. One session does everything, so ssh authenticates only once. */
-// eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- it types the calls of the host's agent
+// oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- it types the calls of the host's agent
 export class SshConnection<Operations extends object> {
   /** The destination as the operator wrote it. */
   readonly name: string;
@@ -140,15 +140,14 @@ export class SshConnection<Operations extends object> {
       installedFolderPromise,
       'copying the program',
     );
-    const agentCommandLine = formatShellCommand([
-      `${remoteProgramFolder}/lib/node`,
+    const runAgentScript = buildNodeScript(`${remoteProgramFolder}/lib`, [
       `${remoteProgramFolder}/lib/etcd-kloset.js`,
       agentCommand,
       '--host-root',
       hostRoot,
     ]);
     // Extend PATH, because under sudo or in a non-login shell it can lack the folders of kubeadm and ctr.
-    const startAgentScript = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; unset NODE_OPTIONS; exec ${agentCommandLine}`;
+    const startAgentScript = `PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; unset NODE_OPTIONS; ${runAgentScript}`;
     if (
       (await waitNotices.trackHostWork(
         name,

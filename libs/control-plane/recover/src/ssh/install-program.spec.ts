@@ -47,6 +47,12 @@ describe('copying the program to a host', () => {
 
   it.each([
     ['uses the installed program if it is the same build', 'b', 'true', 'opt/etcd-kloset'],
+    [
+      'lets the installed Node find its libatomic',
+      'b',
+      'test -x "${LD_LIBRARY_PATH%%:*}/node"',
+      'opt/etcd-kloset',
+    ],
     ['does not use another build', 'c', 'true', 'var/lib/etcd-kloset/program/build'],
     ['does not use a program whose Node fails', 'b', 'false', 'var/lib/etcd-kloset/program/build'],
   ])('%s', async (_title, script, node, folder) => {

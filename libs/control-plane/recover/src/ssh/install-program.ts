@@ -78,11 +78,18 @@ export async function removeUploadedPrograms(hostRoot: string): Promise<void> {
   }
 }
 
+/** Returns a shell script that replaces the shell with the Node in `libFolder`, which finds the libatomic beside it. */
+export function buildNodeScript(libFolder: string, args: readonly string[]): string {
+  const libraryPath = `${formatShellCommand([libFolder])}"\${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}"`;
+  return `export LD_LIBRARY_PATH=${libraryPath}; exec ${formatShellCommand([`${libFolder}/node`, ...args])}`;
+}
+
 /** Returns a shell script that prints the digest of an installed program's scripts, if its Node and its native module work. */
 function buildScriptDigestScript(folder: string): string {
   const enterFolder = formatShellCommand(['cd', `${folder}/lib`]);
   const printDigest = `ls | grep '[.]js$' | LC_ALL=C sort | xargs cat | sha256sum | cut -c1-16`;
-  return `answer=$( (${enterFolder} && ./node -e 'require("@node-rs/crc32")' && ${printDigest}) </dev/null 2>/dev/null); echo "${MARKER}$answer"`;
+  const loadNativeModule = buildNodeScript('.', ['-e', 'require("@node-rs/crc32")']);
+  return `answer=$( (${enterFolder} && (${loadNativeModule}) && ${printDigest}) </dev/null 2>/dev/null); echo "${MARKER}$answer"`;
 }
 
 /** Returns a shell script that prints `installed`, the free space in kB, or why the folder cannot be used. */

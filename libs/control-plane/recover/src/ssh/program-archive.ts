@@ -10,7 +10,7 @@ import { gzip } from 'node:zlib';
 import { removeTree } from '@etcd-kloset/restore';
 import { RecoverError } from '../errors.ts';
 
-/** A copy of this program for a host, laid out like the release archive: `NAME/lib/node` and `NAME/lib/etcd-kloset.js`. */
+/** A copy of this program for a host, laid out like the release archive: `NAME/lib` has Node, libatomic and `etcd-kloset.js`. */
 export interface ProgramArchive {
   /** Identifies the content, so that a host gets each build only once. */
   readonly digest: string;
@@ -28,6 +28,8 @@ const PLATFORMS: Readonly<Record<string, string>> = {
   'Linux aarch64': 'linux-arm64',
 };
 const MAX_ARCHIVE_BYTES = 512 * 1024 * 1024;
+/** Node loads this library, which minimal hosts lack. */
+const LIBATOMIC = 'libatomic.so.1';
 
 export const USE_RELEASE_ARCHIVE =
   "Give the release archive for the hosts' platform with --ssh-program FILE (`npm run bundle` makes it).";
@@ -77,10 +79,9 @@ export async function listOwnProgramFiles(): Promise<Map<string, string>> {
     );
   }
   const scripts = await listOwnScripts();
-  const localPathByLibName = new Map(scripts.map((name) => [name, path.join(folder, name)])).set(
-    'node',
-    findPortableNode(folder),
-  );
+  const localPathByLibName = new Map(scripts.map((name) => [name, path.join(folder, name)]))
+    .set('node', findPortableNode(folder))
+    .set(LIBATOMIC, findLibatomic(folder));
   let modulePath = import.meta.filename;
   for (const name of ['@node-rs/crc32', `@node-rs/crc32-linux-${process.arch}-gnu`]) {
     modulePath = createRequire(modulePath).resolve(`${name}/package.json`);
@@ -101,6 +102,12 @@ function findPortableNode(programFolder: string): string {
     ...packageFolders.map((folder) => path.join(folder, packageName, 'bin/node')),
   ];
   return candidates.find((file) => existsSync(file)) ?? process.execPath;
+}
+
+/** A release archive has the library under its own name, and the npm package has one for each architecture. */
+function findLibatomic(programFolder: string): string {
+  const inArchive = path.join(programFolder, LIBATOMIC);
+  return existsSync(inArchive) ? inArchive : path.join(programFolder, `libatomic-${process.arch}.so.1`);
 }
 
 async function listOwnScripts(): Promise<string[]> {

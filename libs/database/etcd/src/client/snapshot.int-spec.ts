@@ -187,7 +187,7 @@ describe('the snapshot stream of a faulty server', () => {
   }
 
   beforeAll(async () => {
-    server.on('stream', (stream) => {
+    server.on('stream', (stream: http2.ServerHttp2Stream) => {
       stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
       stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
       stream.on('error', () => undefined);

@@ -27,7 +27,7 @@ export class FakeMember {
       this.#sessions.add(session);
       session.on('error', () => undefined).on('close', () => this.#sessions.delete(session));
     });
-    server.on('stream', (stream, headers) => {
+    server.on('stream', (stream: ServerHttp2Stream, headers) => {
       const parts: Buffer[] = [];
       stream.on('error', () => undefined);
       stream.on('data', (part: Buffer) => parts.push(part));

@@ -70,7 +70,11 @@ describe('files to attach', () => {
     ],
     [
       'contains a symlink to a folder, which could lead anywhere',
-      () => (put('f/x', ''), symlinkSync('.', inFolder('f/again')), [inFolder('f')]),
+      () => {
+        put('f/x', '');
+        symlinkSync('.', inFolder('f/again'));
+        return [inFolder('f')];
+      },
       /link to a folder/,
     ],
     [

@@ -18,7 +18,7 @@ function fakeView(keys: readonly string[]): KeyView {
     revision: 1,
     compactRevision: 1,
     kubernetesPrefixes: [],
-    // eslint-disable-next-line @typescript-eslint/require-await -- the interface requires an async iterable
+    // oxlint-disable-next-line typescript/require-await -- the interface requires an async iterable
     async *entries(range = {}) {
       const { from = '', to = '\uffff' } = toKeyBounds(range);
       // Yield one entry per block, so that folders span several blocks.

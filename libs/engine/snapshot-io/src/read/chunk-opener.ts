@@ -82,7 +82,7 @@ export interface ChunkWork extends Pick<WorkerThreads, 'openChunk'> {
  */
 export const mainThreadWork: ChunkWork = {
   openChunk: async (job: OpenJob): Promise<OpenedChunk> => {
-    const actualDigest = await subtle.digest('SHA-256', job.bytes);
+    const actualDigest = await subtle.digest('SHA-256', job.bytes as Uint8Array<ArrayBuffer>);
     const chunk = verifyAndOpenChunk(job, Buffer.from(actualDigest).toString('hex'));
     const { index: indexSection, values: valuesSection } = await chunk.decryptSections();
     return { kind: chunk.kind, index: toTransferable(indexSection), values: toTransferable(valuesSection) };

@@ -212,7 +212,7 @@ replication: { lagAfter: 1h30m }
   });
 
   it('finds no store or cluster under the name of an object property', () => {
-    // eslint-disable-next-line @typescript-eslint/no-base-to-string -- the name of the store is under test
+    // oxlint-disable-next-line typescript/no-base-to-string -- the name of the store is under test
     const { stores, clusters } = buildConfigurationFromObject({ stores: { constructor: { url: '/a' } } });
     expect(stores['constructor']?.name).toBe('constructor');
     expect('toString' in stores).toBe(false);

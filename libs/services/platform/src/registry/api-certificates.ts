@@ -41,7 +41,7 @@ export async function issueApiCertificate(
       new SubjectAlternativeNameExtension(hostNames.map((value) => ({ type: 'dns', value }))),
     ],
   });
-  return { key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(), cert };
+  return { key: privateKey.export({ type: 'pkcs8', format: 'pem' }), cert };
 }
 
 let lastBuilt: { readonly publicKeyText: string; readonly certificates: Promise<string> } | undefined;

@@ -3,7 +3,7 @@ import { parseDefinitionKeys, generateDefinitionKeyPair } from './definition-sig
 
 const [one, other] = [generateDefinitionKeyPair(), generateDefinitionKeyPair()];
 const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
-const ofRsa = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+const ofRsa = privateKey.export({ type: 'pkcs8', format: 'pem' });
 
 describe('the keys for definitions', () => {
   it('require signatures if one or two public keys are configured', () => {

@@ -94,7 +94,7 @@ async function runAllStepsDespiteErrors(...steps: (() => Promise<void> | undefin
 async function createNestContext(module: DynamicModule, boot: Boot): Promise<INestApplicationContext> {
   // Load Nest only after telemetry has started.
   const { NestFactory } = await import('@nestjs/core');
-  // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment -- Nest's options are a plain object
+  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- Nest's options are a plain object
   return NestFactory.createApplicationContext(module, {
     logger: createNestLogger(boot.log),
     abortOnError: false,

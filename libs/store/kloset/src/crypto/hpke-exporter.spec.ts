@@ -20,11 +20,11 @@ const toArrayBuffer = (bytes: Uint8Array): ArrayBuffer => new Uint8Array(bytes).
 describe('the HPKE exporter', () => {
   it('agrees with RFC 9180, appendix A.7.1 (X25519, HKDF-SHA256, export only, base mode)', async () => {
     const kem = new DhkemX25519HkdfSha256();
-    const recipientKey = (await kem.importKey(
+    const recipientKey = await kem.importKey(
       'raw',
       toArrayBuffer(hex('33d196c830a12f9ac65d6e565a590d80f04ee9b19c83c87f2c170d972a812848')),
       false,
-    )) as webcrypto.CryptoKey;
+    );
     const sharedSecret = await kem.decap({
       recipientKey,
       enc: toArrayBuffer(hex('e5e8f9bfff6c2f29791fc351d2c25ce1299aa5eaca78a757c0b4fb4bcd830918')),

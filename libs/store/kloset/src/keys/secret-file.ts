@@ -285,6 +285,7 @@ export async function readIdentityFile(file: string): Promise<IdentityFile> {
 /** A new identity: hybrid (X25519 and ML-KEM-768), unless a classic X25519 one is asked for. */
 export async function generateIdentity(kind: 'hybrid' | 'x25519' = 'hybrid'): Promise<GeneratedIdentity> {
   const age = await import('age-encryption');
+  // oxlint-disable-next-line typescript/no-deprecated -- the caller has asked for a classic key
   const identity = await (kind === 'hybrid' ? age.generateHybridIdentity() : age.generateX25519Identity());
   return { identity, recipient: await age.identityToRecipient(identity) };
 }

@@ -36,7 +36,7 @@ export async function runInSandbox(
     [...UNSHARE_FLAGS, process.execPath, process.argv[1]!, 'rehearsal-sandbox'],
     {
       // The environment can contain the store's credentials and a proxy.
-      env: { PATH: process.env['PATH'], TMPDIR: job.folder },
+      env: { PATH: process.env['PATH'], LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'], TMPDIR: job.folder },
       detached: true,
       stdio: ['pipe', 'pipe', 'pipe', inUsePipe],
     },

@@ -96,7 +96,7 @@ function waitForStatus(responseStream: ClientHttp2Stream, session: ClientHttp2Se
     responseStream.on('response', mergeHeadersAndParseStatus);
     responseStream.on('trailers', mergeHeadersAndParseStatus);
     responseStream.on('error', (error) => {
-      connectionError = error as Error;
+      connectionError = error;
     });
     responseStream.on('close', () =>
       resolve(reportedStatus ?? inferStatus(responseStream, session, headers, connectionError)),

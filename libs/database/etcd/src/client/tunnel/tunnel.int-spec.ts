@@ -67,7 +67,8 @@ await describeWith(requireEtcd(), 'a member behind a join job', () => {
       open() {
         const socket = connect((job.address() as AddressInfo).port, '127.0.0.1');
         socket.on('data', (bytes: Buffer) => relayed.push(bytes));
-        const stream = Duplex.from({ readable: socket.pipe(new PassThrough()), writable: socket });
+        // Node accepts a pair of its own streams, but its types allow only web streams.
+        const stream = Duplex.from({ readable: socket.pipe(new PassThrough()), writable: socket } as never);
         return Promise.resolve(stream);
       },
     };
