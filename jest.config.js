@@ -8,11 +8,22 @@ const common = {
   modulePathIgnorePatterns: ['<rootDir>/.*/dist/', '<rootDir>/.cache/'],
 };
 
+/** Returns the test files that match `files` and contain `text`, as patterns for `testMatch`. */
+function findFiles(files, text) {
+  return globSync(files, { cwd: import.meta.dirname })
+    .filter((file) => text.test(readFileSync(`${import.meta.dirname}/${file}`, 'utf8')))
+    .map((file) => `<rootDir>/${file}`);
+}
+
 /** The test files with property tests, and those that run more cases when `randomTimes` is set. */
-const RANDOM = globSync('{{apps,libs/*}/*/src/**/*.spec.ts,test/e2e/*.e2e-spec.ts}', {
-  cwd: import.meta.dirname,
-}).filter((file) =>
-  /from 'fast-check'|\brandomTimes\b/.test(readFileSync(`${import.meta.dirname}/${file}`, 'utf8')),
+const RANDOM = findFiles(
+  '{{apps,libs/*}/*/src/**/*.spec.ts,test/e2e/*.e2e-spec.ts}',
+  /from 'fast-check'|\brandomTimes\b/,
+);
+/** The test files with further cases. See libs/base/testing/src/extended-run.ts. */
+const EXTENDED = findFiles(
+  '{{apps,libs/*}/*/src,test/{console,e2e,shipping}}/**/*spec.ts',
+  /\b(isExtendedRun|extendedCases)\b/,
 );
 
 export default {
@@ -31,7 +42,13 @@ export default {
       testMatch: ['<rootDir>/{apps,libs}/**/*.int-spec.ts'],
     },
     { ...common, displayName: 'e2e', testMatch: ['<rootDir>/test/{e2e,shipping}/**/*.e2e-spec.ts'] },
-    // The remaining projects are too slow for `npm test`. Each runs with `npm run test:NAME`.
+    {
+      ...common,
+      displayName: 'console',
+      testMatch: ['<rootDir>/test/console/**/*.console-spec.ts'],
+      globals: { mostMinutes: 40 },
+    },
+    // The remaining projects are too slow for `.ci/run`. Each runs with `npm run test:NAME`.
     {
       ...common,
       displayName: 'compat',
@@ -55,11 +72,16 @@ export default {
     {
       ...common,
       displayName: 'fuzz',
-      testMatch: ['<rootDir>/test/fuzz/**/*.fuzz-spec.ts', ...RANDOM.map((file) => `<rootDir>/${file}`)],
+      testMatch: ['<rootDir>/test/fuzz/**/*.fuzz-spec.ts', ...RANDOM],
       // Each property test runs this many times as many cases as in `npm test`.
       globals: { randomTimes: 30 },
     },
-    { ...common, displayName: 'console', testMatch: ['<rootDir>/test/console/**/*.console-spec.ts'] },
+    {
+      ...common,
+      displayName: 'extended',
+      testMatch: EXTENDED,
+      globals: { isExtended: true, mostMinutes: 60, printsEachTest: true },
+    },
     {
       ...common,
       displayName: 'cluster',

@@ -37,7 +37,7 @@ if (project === '--list') {
 }
 
 async function runCampaign(): Promise<Counts> {
-  if (!projectFiles.has(project)) return refuse(`Name a campaign: console, ${CAMPAIGNS.join(', ')}.`);
+  if (!CAMPAIGNS.includes(project)) return refuse(`Name a campaign: ${CAMPAIGNS.join(', ')}.`);
   const isOnePart = args[0] === '--part';
   const parts = listParts(project).filter(({ name }) => !isOnePart || name === args[1]);
   if (parts.length === 0) {

@@ -6,30 +6,39 @@
  *
  * The closing line counts tests. Failed test files and failed checks are listed before it, and make the exit code 1.
  */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { requireChromium, ToolUnavailableError } from '@etcd-kloset/testing';
-import { runCommand } from './run-command.ts';
-import { buildServices, runProjects, runTests } from './test-run/run-tests.ts';
+import { runTests } from './test-run/run-tests.ts';
 import { addCounts, type Counts, formatClosingLine, ONE_FAILURE } from './test-run/test-summary.ts';
 
 /** A missing browser is a failure, so that CI cannot pass without the browser tests. */
-async function runBrowserTests(jestArgs: readonly string[]): Promise<Counts> {
-  try {
-    await requireChromium();
-  } catch (error) {
-    if (!(error instanceof ToolUnavailableError)) throw error;
-    console.error(`test: the browser tests cannot run: ${error.message}`);
-    return ONE_FAILURE;
-  }
-  if (!buildServices()) return ONE_FAILURE;
-  return runProjects(['console'], ['--runInBand', ...jestArgs]);
+async function runSlowTests(jestArgs: readonly string[]): Promise<Counts> {
+  const browserFailures = await requireChromium().then(
+    () => [],
+    (error: unknown) => {
+      if (!(error instanceof ToolUnavailableError)) throw error;
+      console.error(`test: the browser tests cannot run: ${error.message}`);
+      return [ONE_FAILURE];
+    },
+  );
+  return addCounts([await runTests(['--slow', ...jestArgs]), ...browserFailures]);
 }
 
-/** The npm scripts that pass or fail as a whole. */
+/** Returns whether the npm script has succeeded. */
+async function runCheck(script: string): Promise<boolean> {
+  console.log(`test: ${script}: npm run ${script}`);
+  const [code] = (await once(spawn('npm', ['run', '--silent', script], { stdio: 'inherit' }), 'exit')) as [
+    number | null,
+  ];
+  return code === 0;
+}
+
+/** The npm scripts that pass or fail as a whole. They run at the same time, because each mostly uses one core. */
 const CHECKS = ['lint', 'typecheck', 'site'];
 const SUITES: Readonly<Record<string, (jestArgs: readonly string[]) => Promise<Counts>>> = {
   quick: runTests,
-  slow: (jestArgs) => runTests(['--slow', ...jestArgs]),
-  console: runBrowserTests,
+  slow: runSlowTests,
 };
 const STEPS = [...CHECKS, ...Object.keys(SUITES)];
 
@@ -43,17 +52,16 @@ if (namedSteps.some((step) => !STEPS.includes(step))) {
 const isSelected = (step: string): boolean => namedSteps.length === 0 || namedSteps.includes(step);
 
 const durationLines: string[] = [];
-async function timeStep<Result>(step: string, work: () => Result | Promise<Result>): Promise<Result> {
+async function timeStep<Result>(step: string, work: () => Promise<Result>): Promise<Result> {
   const start = performance.now();
   const result = await work();
   durationLines.push(`test: the step ${step} took ${((performance.now() - start) / 60_000).toFixed(1)} min`);
   return result;
 }
 
-const failedChecks: string[] = [];
-for (const script of CHECKS.filter(isSelected))
-  if (!(await timeStep(script, () => runCommand(script, 'npm', ['run', '--silent', script]))))
-    failedChecks.push(script);
+const checks = CHECKS.filter(isSelected);
+const checkResults = await Promise.all(checks.map((script) => timeStep(script, () => runCheck(script))));
+const failedChecks = checks.filter((_, index) => !checkResults[index]);
 const results: Counts[] = [];
 for (const [suite, runSuite] of Object.entries(SUITES))
   if (isSelected(suite)) results.push(await timeStep(suite, () => runSuite(shardArgs)));

@@ -1,7 +1,7 @@
 /**
- * Runs the unit, integration and end-to-end tests.
+ * Runs the unit, integration, end-to-end and browser tests.
  *
- *   npm test [-- --unit --int --e2e] [-- --slow | --all] [-- Jest arguments]
+ *   npm test [-- --unit --int --e2e --console] [-- --slow | --all] [-- Jest arguments]
  *
  * The last line gives the counts. The exit code is 0 only if at least one test ran and none failed.
  */

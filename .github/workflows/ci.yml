@@ -32,8 +32,6 @@ jobs:
           - quick slow --shard=2/4
           - quick slow --shard=3/4
           - quick slow --shard=4/4
-          - console --shard=1/2
-          - console --shard=2/2
     steps:
       - uses: actions/checkout@v4
         with: { persist-credentials: false, fetch-depth: 0 }

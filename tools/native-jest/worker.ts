@@ -87,7 +87,7 @@ async function runFile(file: FileToRun): Promise<FileAnswer> {
     jestExpect.setState({ testPath: file.path });
     Object.assign(
       globalThis,
-      { isCompat: undefined, printsEachTest: undefined, randomTimes: undefined },
+      { isCompat: undefined, isExtended: undefined, printsEachTest: undefined, randomTimes: undefined },
       file.globals,
     );
     if (file.collectCoverage) await startCoverage();

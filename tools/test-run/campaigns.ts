@@ -21,6 +21,14 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, RegExp>>>> = {
     recover: /\/recover[^/]*\.e2e-spec/,
     memory: /\/(hostile-store|memory)\.chaos/,
   },
+  extended: {
+    console: /^test\/console\//,
+    recover: /\/(recover|restore-plan)[^/]*\.e2e-spec/,
+    services: /^test\/e2e\/services\//,
+    simulation: /\/(history-|workload-)[^/]*\.e2e-spec/,
+    commands: /^test\//,
+    libraries: /./,
+  },
   fuzz: {
     'store-properties': /^libs\/store\/kloset\//,
     properties: /\.spec\.ts$/,
@@ -54,7 +62,7 @@ export async function listProjectFiles(): Promise<Map<string, string[]>> {
 
 /** Divides the files of a campaign into its parts. */
 export function divideIntoParts(campaign: string, files: readonly string[]): Part[] {
-  const groups = Object.entries(GROUPS[campaign] ?? { [campaign]: /./ });
+  const groups = Object.entries(GROUPS[campaign]!);
   const getPartName = (file: string): string =>
     groups.find(([, pattern]) => pattern.test(file))?.[0] ?? path.basename(file).split('.')[0]!;
   return Array.from(Map.groupBy(files, getPartName), ([name, members]) => ({ name, files: members }));

@@ -47,10 +47,10 @@ export async function withTestEnvironment<Result>(
   const temp = mkdtempSync(path.join(findRamDisk() ?? tmpdir(), 'kloset-'));
   try {
     // The CLI is bundled once per run, because bundling takes longer than most test files.
-    const needsProgram = args.some((arg) => ['int', 'e2e', 'compat'].includes(arg));
+    const needsProgram = args.some((arg) => ['int', 'e2e', 'console', 'compat', 'extended'].includes(arg));
     if (needsProgram) await bundleProgram(program, { run: 'apps/cli/src/run.ts', ...listTestPrograms() });
     // Some end-to-end tests run the CLI from apps/cli/dist, as users do. Packaging always rebuilds that folder.
-    if (args.includes('e2e')) {
+    if (args.some((arg) => ['e2e', 'console'].includes(arg))) {
       const dist = path.resolve(import.meta.dirname, '../../apps/cli/dist');
       await removePreviousBuild(dist);
       cpSync(program, dist, { recursive: true });

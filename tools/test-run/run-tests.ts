@@ -9,12 +9,12 @@ import { runJest } from './run-jest.ts';
 import { buildIgnorePattern, SLOW_FILES } from './slow-files.ts';
 import { type Counts, countTests, type JestReport, ONE_FAILURE } from './test-summary.ts';
 
-const PROJECTS = ['unit', 'int', 'e2e'] as const;
+const PROJECTS = ['unit', 'int', 'e2e', 'console'] as const;
 const OWN_OPTIONS = [...PROJECTS, 'slow', 'all'].map((name) => `--${name}`);
 
 /**
- * Fetches the test servers, builds the services and runs Jest. `--unit`, `--int` and `--e2e` select projects, and
- * the default is all three. The slow files are left out, unless `--slow` selects only them or `--all` adds them.
+ * Fetches the test servers, builds the services and runs Jest. `--unit`, `--int`, `--e2e` and `--console` select
+ * projects, and the default is all four. The slow files are left out, unless `--slow` selects only them or `--all` adds them.
  * All other arguments go to Jest.
  */
 export async function runTests(args: readonly string[]): Promise<Counts> {
@@ -27,7 +27,7 @@ export async function runTests(args: readonly string[]): Promise<Counts> {
     jestArgs.push(`--testPathIgnorePatterns=${buildIgnorePattern(suite)}`);
     if (suite === 'quick')
       console.log(
-        `test: ${SLOW_FILES.length} slow files are left to \`npm run test:slow\`; --all includes them`,
+        `test: ${SLOW_FILES.length} slow files and the browser tests are left to \`npm run test:slow\`; --all includes them`,
       );
   }
   const isUnitOnly = projects.length === 1 && projects[0] === 'unit';
@@ -74,6 +74,6 @@ async function fetchServers(): Promise<boolean> {
   return missing.length === 0 || process.env['CI'] !== 'true';
 }
 
-export function buildServices(): boolean {
+function buildServices(): boolean {
   return runCommand('build', process.execPath, ['tools/build-services.ts']);
 }

@@ -5,7 +5,7 @@ import { buildIgnorePattern, SLOW_FILES } from './slow-files.ts';
 
 const ROOT = path.resolve(import.meta.dirname, '../..');
 const projectFiles = await listProjectFiles();
-const files = ['unit', 'int', 'e2e'].flatMap((project) => projectFiles.get(project)!);
+const files = ['unit', 'int', 'e2e', 'console'].flatMap((project) => projectFiles.get(project)!);
 
 function listSuite(suite: 'quick' | 'slow'): string[] {
   const ignored = new RegExp(buildIgnorePattern(suite));
@@ -13,8 +13,8 @@ function listSuite(suite: 'quick' | 'slow'): string[] {
 }
 
 describe('the slow suite', () => {
-  it('has exactly the files of slow-files.txt', () => {
-    expect(listSuite('slow').sort()).toEqual(SLOW_FILES.toSorted());
+  it('has exactly the files of slow-files.txt and the browser tests', () => {
+    expect(listSuite('slow').sort()).toEqual([...SLOW_FILES, ...projectFiles.get('console')!].sort());
   });
 
   it('runs every file that `npm test` leaves out, and no other', () => {

@@ -9,8 +9,8 @@ export const SLOW_FILES: readonly string[] = readFileSync(
   .split('\n')
   .filter((line) => line !== '' && !line.startsWith('#'));
 
-/** Returns the regular expression for the absolute paths of all test files that are not in the given suite. */
+/** Returns the regular expression for the absolute paths of all test files that are not in the given suite. All browser tests are slow. */
 export function buildIgnorePattern(suite: 'quick' | 'slow'): string {
-  const slow = `/(${SLOW_FILES.join('|').replaceAll('.', '[.]')})$`;
+  const slow = `(/(${SLOW_FILES.join('|').replaceAll('.', '[.]')})|[.]console-spec[.]ts)$`;
   return suite === 'quick' ? `/node_modules/|${slow}` : `^(?!.*${slow})`;
 }

@@ -54,6 +54,7 @@ export { ensureSharedFixtureFolder } from './shared-fixture.ts';
 export { DISK_TMPDIR } from './disk-tmpdir.ts';
 export { mountSmallDisk, type SmallDisk } from './small-disk.ts';
 export { buildIntoCacheIfMissing, getToolCacheFolder } from './tools/cache-folder.ts';
+export { extendedCases, isExtendedRun } from './extended-run.ts';
 export { describeWith } from './tools/describe-with.ts';
 export { needs, type Prerequisite } from './tools/needs.ts';
 export { provideTool } from './tools/provide-tool.ts';
