@@ -35,7 +35,12 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a worker with 
   beforeAll(async () => {
     [small, large] = await Promise.all([EtcdCluster.start(), EtcdCluster.start()]);
     await fillRandom(await small.createClient(), 1);
-    await fillRandom(await large.createClient(), 65 * 1024 * 1024);
+    // The size of the file makes a database large. Its free pages are streamed, but need not be stored.
+    const client = await large.createClient();
+    await fillRandom(client, 65 * 1024 * 1024);
+    await client.delete('/random/', '/random0');
+    await large.etcdctl(['compaction', '--physical', String(await client.put('/kept', 'first'))]);
+    await client.put('/kept', 'second');
     const startProxy = ({ endpoints }: EtcdCluster): Promise<TcpProxy> =>
       TcpProxy.start(Number(new URL(endpoints[0]!).port));
     [silentLink, slowLink] = await Promise.all([startProxy(small), startProxy(large)]);
@@ -77,12 +82,15 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a worker with 
     cluster: string,
     fits: (job: Job<BackupJob>) => boolean | Promise<boolean> = () => true,
   ): Promise<Job<BackupJob>> =>
-    pollUntil(async () => {
-      const job = ((await backups.getJobs()) as (Job<BackupJob> | undefined)[]).find(
-        (each) => each?.data.cluster === cluster,
-      );
-      return job !== undefined && (await fits(job)) && job;
-    });
+    pollUntil(
+      async () => {
+        const job = ((await backups.getJobs()) as (Job<BackupJob> | undefined)[]).find(
+          (each) => each?.data.cluster === cluster,
+        );
+        return job !== undefined && (await fits(job)) && job;
+      },
+      { intervalMs: 250 },
+    );
   const schedule = async (clusters: readonly string[]): Promise<void> => {
     for (const cluster of clusters) {
       await triggerSchedules(system.redis, [cluster]);
@@ -105,7 +113,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a worker with 
     expect(await queueDepths(system.redis, ['backups.main'])).toMatchObject([{ waiting: 11 }]);
     await backups.resume();
 
-    await pollUntil(async () => (await listStarted()).length >= earlierStarts + 11);
+    await pollUntil(async () => (await listStarted()).length >= earlierStarts + 11, { intervalMs: 500 });
     expect((await listStarted()).slice(earlierStarts, earlierStarts + 11)).toEqual([
       ...['request1', 'request2', 'request3', 'schedule1'],
       ...['request4', 'request5', 'request6', 'schedule2'],

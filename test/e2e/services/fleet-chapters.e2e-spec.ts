@@ -22,6 +22,7 @@ import { parse, stringify } from 'yaml';
 import { readPrintedValues } from '../../shipping/support/manual-values.ts';
 import { inRepository, listShellBlocks, text } from '../../shipping/support/repository.ts';
 import { PROGRAM } from '../support/command.ts';
+import { getJson } from '../support/services/api-calls.ts';
 import { TestSystem } from '../support/services/test-system.ts';
 import { expectTranscript } from '../support/transcript.ts';
 
@@ -129,9 +130,17 @@ await describeWith(
       const [, listProblems, addBroken, retire] = listShellBlocks(WATCH_PAGE);
       const isReported = async (): Promise<boolean> => (await runBlock(listProblems!)).includes('"broken"');
       await runBlock(addBroken!);
-      await pollUntil(isReported, { intervalMs: 1000 });
+      // The failure is confirmed after minutes, and each run of the block starts several programs.
+      await pollUntil(
+        async () =>
+          (await getJson<{ items: { clusters: string[] }[] }>(system, '/v1/problems')).items.some(
+            ({ clusters }) => clusters.includes('broken'),
+          ),
+        { intervalMs: 1000 },
+      );
+      await pollUntil(isReported, { intervalMs: 3000 });
       await runBlock(retire!);
-      await pollUntil(async () => !(await isReported()), { intervalMs: 1000 });
+      await pollUntil(async () => !(await isReported()), { intervalMs: 3000 });
     });
   },
 );

@@ -13,7 +13,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the un
   let units: HostUnits;
 
   async function expectAgreement(firstCode: string | undefined): Promise<void> {
-    const { stdout } = await site.startCommand(['status', '--json']).result;
+    const { stdout } = await site.runCommand(['status', '--json']);
     const { problems } = JSON.parse(stdout) as { problems: { code: string; cause: string }[] };
     expect(problems[0]?.code).toBe(firstCode);
     const format = (list: typeof problems): string =>
@@ -43,7 +43,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'status, the un
   it('report the result of a check on the command line, also after Redis is emptied', async () => {
     const [chunk] = site.listObjects('chunks');
     await flipBit(chunk!);
-    await site.startCommand(['check', '--read-data']).result;
+    await site.runCommand(['check', '--read-data']);
     await expectAgreement('store.damaged');
     expect(await units.monitor()).toEqual(['[CRITICAL] Damaged backups']);
     await site.end('api', 'kill');

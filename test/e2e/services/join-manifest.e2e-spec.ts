@@ -86,7 +86,7 @@ await describeWith(tools, 'the join manifest', ([redisServer, kubeApiserver, { p
   const readCluster = () => bodyOf(clientOf(system).GET('/v1/clusters/{cluster}', { params }));
   const startPod = async (): Promise<JoinPod> =>
     (pod = await JoinPod.start(apiserver.client, host.root, folder));
-  const awaitReadiness = (): Promise<unknown> => pollUntil(() => pod!.isReady());
+  const awaitReadiness = (): Promise<unknown> => pollUntil(() => pod!.isReady(), { intervalMs: 500 });
   const useKey = ({ token }: typeof joinKey): void =>
     writeFileSync(path.join(folder, 'join-key.json'), JSON.stringify({ key: token }));
 
@@ -266,7 +266,7 @@ await describeWith(tools, 'the join manifest', ([redisServer, kubeApiserver, { p
       await runJson(['keys', 'writer', ...storeArguments(store), '--output', `${store.writerKeyFile}.new`]);
       renameSync(`${store.writerKeyFile}.new`, store.writerKeyFile);
       await pollUntil(async () => (await readPinnedKey()) !== pinnedKey, {
-        intervalMs: 1000,
+        intervalMs: 5000,
       });
       host.write('/etc/kubernetes/pki/ca.key', 'a new key');
       await pod!.waitForLog('was updated.');

@@ -2,7 +2,7 @@
 import { rm } from 'node:fs/promises';
 import { type components } from '@etcd-kloset/client';
 import { ACCESS_ENTRY, appendWithDeadline, clusterByName } from '@etcd-kloset/kloset';
-import { describeWith, EtcdCluster, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { describeWith, EtcdCluster, isExtendedRun, requireEtcd, requireRedis } from '@etcd-kloset/testing';
 import { Installation, MINUTE_MS, WORKERS } from '../support/monitoring/installation.ts';
 import { JoinedCluster } from '../support/monitoring/joined-cluster.ts';
 import { openAsOwner } from '../support/open-as-owner.ts';
@@ -201,22 +201,24 @@ await describeWith(Promise.all([requireRedis(), requireEtcd()]), 'the pages abou
     TIMEOUT_MS,
   );
 
-  it(
-    'ask for the new manifest after a rotation of the keys, until it is applied',
-    async () => {
-      const { writerKeyFile } = site.store;
-      await site.command(['keys', 'rotate']);
-      await rm(writerKeyFile);
-      await site.command(['keys', 'writer', '--output', writerKeyFile]);
-      await Promise.all((['api', ...WORKERS] as const).map((service) => site.run([service])));
-      const isOpen = async (): Promise<boolean> =>
-        (await site.listProblems()).some(
-          ({ code, endedAt }) => code === 'join.outdated' && endedAt === undefined,
-        );
-      await site.until('the manifest is outdated', isOpen);
-      await cluster.applyManifest();
-      await site.until('the manifest is current', async () => !(await isOpen()));
-    },
-    TIMEOUT_MS,
-  );
+  // The test of `keys rotate` in tunnel-keys.e2e-spec.ts waits for the same problem and its end.
+  if (isExtendedRun())
+    it(
+      'ask for the new manifest after a rotation of the keys, until it is applied',
+      async () => {
+        const { writerKeyFile } = site.store;
+        await site.command(['keys', 'rotate']);
+        await rm(writerKeyFile);
+        await site.command(['keys', 'writer', '--output', writerKeyFile]);
+        await Promise.all((['api', ...WORKERS] as const).map((service) => site.run([service])));
+        const isOpen = async (): Promise<boolean> =>
+          (await site.listProblems()).some(
+            ({ code, endedAt }) => code === 'join.outdated' && endedAt === undefined,
+          );
+        await site.until('the manifest is outdated', isOpen);
+        await cluster.applyManifest();
+        await site.until('the manifest is current', async () => !(await isOpen()));
+      },
+      TIMEOUT_MS,
+    );
 });

@@ -79,10 +79,13 @@ await describeWith(requireRedis(), 'a kubeadm cluster with a join key', (redisSe
   async function restoreNextHostFiles(change: () => Promise<void>): Promise<string> {
     const before = (await api.GET('/v1/clusters/{cluster}', { params })).data?.status.newest?.id;
     await change();
-    await pollUntil(async () => {
-      const { newest, running } = (await readCluster()).status;
-      return running === undefined && newest !== undefined && newest.id !== before;
-    });
+    await pollUntil(
+      async () => {
+        const { newest, running } = (await readCluster()).status;
+        return running === undefined && newest !== undefined && newest.id !== before;
+      },
+      { intervalMs: 300 },
+    );
     const target = path.join(folder, `restored-${before ?? 'first'}`);
     await runJson(['restore', 'latest', ...inStore(), '--output', `${target}.db`, '--attachments', target]);
     return target;

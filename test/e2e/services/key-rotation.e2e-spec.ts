@@ -4,6 +4,7 @@ import { findRetriedFailures } from '@etcd-kloset/jobs/internal';
 import { parseSnapshotRecord } from '@etcd-kloset/kloset';
 import { type ServiceName } from '@etcd-kloset/platform';
 import { describeWith, requireEtcd, requireRedis } from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { Installation, MINUTE_MS, WORKERS } from '../support/monitoring/installation.ts';
 import { ServiceKeys } from '../support/monitoring/service-keys.ts';
 import { backupThroughApi, committed } from '../support/services/api-calls.ts';
@@ -97,7 +98,8 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'a key rotation
       expect(await writeAndBackUp()).toBe(1);
 
       keys.deliver(['chunk-worker']);
-      await site.until('a backup with the new key', async () => (await writeAndBackUp()) === 2);
+      // The pause is long, because each attempt is a whole backup.
+      await pollUntil(async () => (await writeAndBackUp()) === 2, { intervalMs: 8000 });
       await site.until('the end of the problem', async () => (await site.listProblems()).length === 0);
       await site.until('a segment with the new key', async () => {
         await site.client.put('/k/0', `write ${++writes}`);

@@ -11,10 +11,12 @@ import { PROGRAM, runJson } from '../support/command.ts';
 import { JoinJob, readJoinVariables } from '../support/hosts/join-job.ts';
 import { generateServiceAccountKey, KubeadmHost } from '../support/hosts/kubeadm-host.ts';
 import { clientOf } from '../support/services/api-calls.ts';
+import { type ServiceProcess } from '../support/services/service-process.ts';
 import { storeArguments } from '../support/services/test-store.ts';
 import { TestSystem } from '../support/services/test-system.ts';
 
-const SERVICES = ['api', 'snapshot-worker', 'chunk-worker', 'storage-writer'] as const;
+/** Only these services use a cluster's connection and its tunnel. */
+const RESTARTED_SERVICES = ['api', 'snapshot-worker'] as const;
 const home = temporaryFolder();
 const params = { path: { cluster: 'kubernetes' } };
 
@@ -22,6 +24,7 @@ await describeWith(requireRedis(), 'a management cluster that the chart backed u
   const withPrograms = needs({ program: 'curl' }, { program: 'jq' });
   let etcd: EtcdCluster;
   let system: TestSystem;
+  let running: ServiceProcess[];
 
   const readCluster = () => bodyOf(clientOf(system).GET('/v1/clusters/{cluster}', { params }));
 
@@ -45,11 +48,12 @@ await describeWith(requireRedis(), 'a management cluster that the chart backed u
   }
 
   async function restart(change: (old: Required<ConfigurationInput>) => object): Promise<void> {
-    const running = system.services.filter(({ hasEnded }) => !hasEnded);
-    expect(await Promise.all(running.map((service) => service.stop()))).toEqual(SERVICES.map(() => 0));
+    expect(await Promise.all(running.map((service) => service.stop()))).toEqual(
+      RESTARTED_SERVICES.map(() => 0),
+    );
     const configuration = parse(readFileSync(system.configFile, 'utf8')) as Required<ConfigurationInput>;
     writeFileSync(system.configFile, stringify({ ...configuration, ...change(configuration) }));
-    await system.runAll(SERVICES);
+    running = await system.runAll(RESTARTED_SERVICES);
   }
 
   beforeAll(async () => {
@@ -62,7 +66,10 @@ await describeWith(requireRedis(), 'a management cluster that the chart backed u
       clusters: { kubernetes: { store: 'main', endpoints: etcd.endpoints, tls, rpo: '2h' } },
     };
     system = await TestSystem.start({ redisServer, stores: ['main'], configuration });
-    await system.runAll(SERVICES);
+    [running] = await Promise.all([
+      system.runAll(RESTARTED_SERVICES),
+      system.runAll(['chunk-worker', 'storage-writer']),
+    ]);
   });
   afterAll(async () => {
     await JoinJob.stopAll();
@@ -77,10 +84,13 @@ await describeWith(requireRedis(), 'a management cluster that the chart backed u
       const [, createKey] = listShellBlocks('docs/services/management-cluster.md');
       const joinKey = { ...(JSON.parse(await runBlock(createKey!)) as object), image: 'etcd-kloset' };
       await restart(({ api }) => ({ clusters: {}, api: { ...api, joinKeys: [joinKey] } }));
-      await pollUntil(async () => {
-        const { data } = await clientOf(system).GET('/v1/clusters/{cluster}', { params });
-        return data?.status.health.problems.some(({ code }) => code === 'cluster.left-out') === true;
-      });
+      await pollUntil(
+        async () => {
+          const { data } = await clientOf(system).GET('/v1/clusters/{cluster}', { params });
+          return data?.status.health.problems.some(({ code }) => code === 'cluster.left-out') === true;
+        },
+        { intervalMs: 1000 },
+      );
     },
   );
 
@@ -105,8 +115,10 @@ await describeWith(requireRedis(), 'a management cluster that the chart backed u
       /^ok +Backup of kubernetes: .*proven\nok +Host files of kubernetes/m,
     );
     expect(await readCluster()).toMatchObject({ followSeconds: 60, objectiveSeconds: 7200 });
-    await pollUntil(async () =>
-      (await readCluster()).status.health.problems.every(({ code }) => code !== 'cluster.left-out'),
+    await pollUntil(
+      async () =>
+        (await readCluster()).status.health.problems.every(({ code }) => code !== 'cluster.left-out'),
+      { intervalMs: 1000 },
     );
     const inStore = [...storeArguments(system.stores['main']!), '--cluster', 'kubernetes'];
     expect(await runJson(['snapshots', ...inStore])).toContainEqual(

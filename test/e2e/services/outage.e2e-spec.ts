@@ -178,13 +178,13 @@ await describeWith(requireEtcd('3.5'), 'a store with a temporary outage', () => 
       const filler = path.join(disk!.folder, 'filler');
       expect(() => writeFileSync(filler, Buffer.alloc(16 * MIB))).toThrow(/ENOSPC/);
       const backup = await QueuedBackup.add(system, 'full', 'full');
-      while ((await state()) !== 'full') await sleep(50);
+      while ((await state()) !== 'full') await sleep(500);
       // The API derives both events in a round of monitoring.
       while ((await listStoreEvents()).at(-1) !== 'store.full') await sleep(200);
       expect(await readsDuringRetries(backup)).toBe(0);
 
       rmSync(filler);
-      while ((await state()) !== 'reachable') await sleep(50);
+      while ((await state()) !== 'reachable') await sleep(500);
       await (await backup.job()).promote().catch(() => undefined);
       expect(await backup.result()).toMatchObject({ proof: 'proven' });
       await backup.close();

@@ -58,8 +58,10 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'running s
     for (let key = 0; key < 20; key++) revision = await client.put(`key-${key}`, randomBytes(100_000));
     writer.pause();
     const jobs = await Promise.all(CLUSTERS.map(requestBackup));
-    await pollUntil(async () =>
-      /kloset_staging_bytes\S* [1-9]/.test(await (await callApi(system, 'GET', '/metrics')).text()),
+    await pollUntil(
+      async () =>
+        /kloset_staging_bytes\S* [1-9]/.test(await (await callApi(system, 'GET', '/metrics')).text()),
+      { intervalMs: 500 },
     );
     const disrupted = disrupt();
     writer.resume();

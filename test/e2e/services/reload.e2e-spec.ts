@@ -87,7 +87,7 @@ await describeWith(Promise.all([requireRedis(), requireEtcd('3.5')]), 'running s
     await untilAllLog(RELOADED, replaceFile({ ...first, limits: { ...first.limits, drain: '7s' } }));
     await expect(callApi(asTeam(), 'GET', '/v1/version')).rejects.toThrow('401');
     while (!(await (await callApi(system, 'GET', '/v1/clusters')).text()).includes('"origin":"discovered"'))
-      await sleep(50);
+      await sleep(500);
     const warning = await api.waitForLogLine(
       ({ msg }) => msg === 'Some changes to the configuration need a restart.',
     );

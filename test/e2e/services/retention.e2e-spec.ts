@@ -115,8 +115,7 @@ await describeWith(Promise.all([requireEtcd(), requireRedis()]), 'retention by t
     await site.until(
       'the confirmation in the replica',
       async () =>
-        (await site.startCommand(['forget', ...inReplica, '--keep-last', '9', '--dry-run']).result).code ===
-        0,
+        (await site.runCommand(['forget', ...inReplica, '--keep-last', '9', '--dry-run'])).code === 0,
     );
   });
 

@@ -74,6 +74,7 @@ await describeWith(
       await backupThroughApi(local, 'chart');
       await pollUntil(
         async () => (await getJson<{ items: unknown[] }>(central, '/v1/clusters')).items.length === 2,
+        { intervalMs: 500 },
       );
     });
     afterAll(() => Promise.all([central.stop(), local.stop(), etcd.stop()]));
@@ -86,10 +87,12 @@ await describeWith(
     }
 
     async function answerOnHost(variables: NodeJS.ProcessEnv = {}): Promise<void> {
-      await pollUntil(async () =>
-        (await runCommand(['run-unit', 'status'], { ...onHost, ...variables })).stderr.includes(
-          'has requested a backup',
-        ),
+      await pollUntil(
+        async () =>
+          (await runCommand(['run-unit', 'status'], { ...onHost, ...variables })).stderr.includes(
+            'has requested a backup',
+          ),
+        { intervalMs: 500 },
       );
     }
 

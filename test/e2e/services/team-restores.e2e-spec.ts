@@ -17,6 +17,7 @@ import { type ConfigurationInput, newApiKey } from '@etcd-kloset/platform';
 import {
   describeWith,
   EtcdCluster,
+  extendedCases,
   KubeApiserver,
   type Reaper,
   requireEtcd,
@@ -59,7 +60,7 @@ await describeWith(
       listShellBlocks(PAGE);
     const searchKey = newApiKey('search');
     const env: NodeJS.ProcessEnv = {
-      ...installFakeSsh(home),
+      ...installFakeSsh(home, ['cp1', 'cp2', 'cp3']),
       HOME: home,
       XDG_STATE_HOME: inHome('state'),
       ETCD_KLOSET_HOST_ROOT: '.',
@@ -92,7 +93,7 @@ await describeWith(
         return texts.join('\n');
       });
     const WAIT = {
-      intervalMs: 500,
+      intervalMs: 1000,
       timeoutMs: 150_000,
       onTimeout: (): never => {
         throw new Error(`Timed out. The channel has:\n${listMessages().join('\n')}`);
@@ -355,8 +356,9 @@ await describeWith(
         // Deletions in neighbouring minutes count as one incident.
         await sleep(Math.max(0, (Math.floor(keysDeletedAtMs / MINUTE_MS) + 2) * MINUTE_MS - Date.now()));
         await kube.client.delete('/api/v1/namespaces/shop');
-        await pollUntil(async () =>
-          (await readKeys('/registry/namespaces/')).every((each) => !each.includes('/shop=')),
+        await pollUntil(
+          async () => (await readKeys('/registry/namespaces/')).every((each) => !each.includes('/shop=')),
+          WAIT,
         );
         await awaitChangeLog(await hosts[0]!.put('/marker', 'after the deletion'));
         await expectSuccess([
@@ -385,7 +387,12 @@ await describeWith(
         }
         const { stderr } = await runAsTeam(...(await awaitAlert('etcd unavailable', 'recover')));
         // The diagnosis offers the data of the remaining member, and the newest stored write. Both must work.
-        for (const pattern of [/etcd-kloset recover latest .*/, /etcd-kloset recover --from-member .*/]) {
+        const patterns = [
+          /etcd-kloset recover latest .*/,
+          // The test "gives the survivor's data…" in team-recovery.e2e-spec.ts runs the same printed command.
+          ...extendedCases([/etcd-kloset recover --from-member .*/]),
+        ];
+        for (const pattern of patterns) {
           await runBlock(`${pattern.exec(stderr)![0]} --yes`);
           for (const host of hosts)
             expect(
@@ -397,13 +404,12 @@ await describeWith(
         const { items } = await bodyOf(
           clientOf(system).GET('/v1/audit', { params: { query: { cluster: 'prod' } } }),
         );
-        // Each command has one entry: the diagnosis, and the two recoveries.
+        // Each command has one entry: the diagnosis, and each recovery.
         expect(
           items[0]!.access.filter(({ action, detail }) => [action, detail].includes('recover')),
         ).toMatchObject([
           { actor: 'payments', action: 'read' },
-          { actor: 'payments', action: 'recover' },
-          { actor: 'payments', action: 'recover' },
+          ...patterns.map(() => ({ actor: 'payments', action: 'recover' })),
         ]);
       },
       10 * MINUTE_MS,

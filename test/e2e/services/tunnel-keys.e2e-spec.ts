@@ -4,7 +4,14 @@ import path from 'node:path';
 import { bodyOf, type components, type KlosetClient } from '@etcd-kloset/client';
 import { generateIdentity } from '@etcd-kloset/kloset';
 import { newApiKey } from '@etcd-kloset/platform';
-import { describeWith, EtcdCluster, requireRedis, temporaryFolder } from '@etcd-kloset/testing';
+import {
+  describeWith,
+  EtcdCluster,
+  extendedCases,
+  requireRedis,
+  temporaryFolder,
+} from '@etcd-kloset/testing';
+import { pollUntil } from '@etcd-kloset/timing';
 import { runJson } from '../support/command.ts';
 import { JoinJob, readJoinVariables } from '../support/hosts/join-job.ts';
 import { generateServiceAccountKey, KubeadmHost } from '../support/hosts/kubeadm-host.ts';
@@ -32,6 +39,10 @@ await describeWith(requireRedis(), "the key of a joined cluster's tunnel", (redi
 
   const readJoin = async (): Promise<NonNullable<components['schemas']['Cluster']['join']>> =>
     (await bodyOf(api.GET('/v1/clusters/{cluster}', { params }))).join!;
+  const isManifestOutdated = async (): Promise<boolean> =>
+    (await bodyOf(api.GET('/v1/problems'))).items.some(
+      ({ code, endedAt }) => code === 'join.outdated' && endedAt === undefined,
+    );
   const inStore = (): string[] => storeArguments(system.stores['main']!);
 
   async function applyManifest(): Promise<void> {
@@ -107,7 +118,8 @@ await describeWith(requireRedis(), "the key of a joined cluster's tunnel", (redi
 
   it.each([
     { epoch: 2, command: 'rotate' },
-    { epoch: 3, command: 'remove' },
+    // The case `rotate` tests the same steps, and apps/cli/src/keys.int-spec.ts tests that `remove` starts an epoch.
+    ...extendedCases([{ epoch: 3, command: 'remove' }]),
   ])('outlasts `keys $command`, and is replaced with the manifest', async ({ epoch, command }) => {
     const { servicesKey } = await readJoin();
     if (command === 'remove')
@@ -116,12 +128,14 @@ await describeWith(requireRedis(), "the key of a joined cluster's tunnel", (redi
     await renewWriterKey();
     await expectHostFiles(await expectVerifiedBackup());
     expect(await readJoin()).toMatchObject({ servicesKey, keyEpoch: epoch - 1 });
+    await pollUntil(isManifestOutdated, { intervalMs: 1000 });
 
     await applyManifest();
     const join = await readJoin();
     expect(join.keyEpoch).toBe(epoch);
     expect(join.servicesKey).not.toBe(servicesKey);
     await expectHostFiles(await expectVerifiedBackup());
+    await pollUntil(async () => !(await isManifestOutdated()), { intervalMs: 1000 });
   });
 
   async function addOwner(): Promise<string> {

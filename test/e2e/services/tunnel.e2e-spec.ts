@@ -62,6 +62,8 @@ await describeWith(requireRedis(), 'a joined cluster behind a gateway', (redisSe
     (await bodyOf(api.POST('/v1/clusters/{cluster}/probe', { params }))).members.filter(
       ({ status }) => status,
     ).length;
+  const waitForAnsweringMembers = (count: number): Promise<unknown> =>
+    pollUntil(async () => (await countAnsweringMembers()) === count, { intervalMs: 1000 });
   const waitUntilStored = (key: string, value: string): Promise<unknown> =>
     pollUntil(async () => (await runCommand(['get', 'latest', key, ...inStore()])).stdout.trim() === value, {
       intervalMs: 1000,
@@ -129,7 +131,7 @@ await describeWith(requireRedis(), 'a joined cluster behind a gateway', (redisSe
     gateway.resetConnections();
     await etcd.etcdctl(['put', 'order', 'delivered']);
     await waitUntilStored('order', 'delivered');
-    await pollUntil(async () => (await countAnsweringMembers()) === 3);
+    await waitForAnsweringMembers(3);
   });
 
   it('completes a backup whose stream the gateway has cut', async () => {
@@ -147,7 +149,7 @@ await describeWith(requireRedis(), 'a joined cluster behind a gateway', (redisSe
     await etcd.etcdctl(['put', 'order', 'returned']);
     replicas = await startReplicas();
     await waitUntilStored('order', 'returned');
-    await pollUntil(async () => (await countAnsweringMembers()) === 3);
+    await waitForAnsweringMembers(3);
   });
 
   it('refuses a clone that has the same identity as a connected host', async () => {
@@ -203,7 +205,7 @@ await describeWith(requireRedis(), 'a joined cluster behind a gateway', (redisSe
   it('reaches a member without a quorum through a job that has just started', async () => {
     await Promise.all(etcd.members.slice(1).map((member) => member.stop()));
     jobs = [new JoinJob(hosts[0]!, variables)];
-    await pollUntil(async () => (await countAnsweringMembers()) === 1);
+    await waitForAnsweringMembers(1);
     expect(await bodyOf(api.POST('/v1/clusters/{cluster}/probe', { params }))).toMatchObject({
       quorum: false,
     });
