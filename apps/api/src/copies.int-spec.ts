@@ -228,18 +228,23 @@ await describeWith(tools, 'a store that is replicated to another', ([program]) =
   it('copies a snapshot again that disappeared from the target', async () => {
     const id = await backUp();
     await becomes(id, 'copied');
+    // Until a scan of the target has seen the copy, a backdated job would be repeated at once.
+    await until(
+      () => call(api, 'listSnapshots', 200, { query: { store: 'offsite' } }),
+      ({ body }) => body.items.some((each) => each.id === id),
+    );
     await longAgo(id);
     await worker!.stop();
-    const records = readdirSync(offsite.url, { recursive: true, encoding: 'utf8' });
-    await rm(
-      path.join(
-        offsite.url,
-        records.find((name) => name.endsWith(`snapshots/${id}`))!,
-      ),
-    );
+    const findRecord = (): string | undefined =>
+      readdirSync(offsite.url, { recursive: true, encoding: 'utf8' }).find((name) =>
+        name.endsWith(`snapshots/${id}`),
+      );
+    await rm(path.join(offsite.url, findRecord()!));
     await becomes(id, 'waiting');
     worker = startFakeCopyWorker(api.boot, 'offsite');
     await becomes(id, 'copied');
+    // An unfinished copy would reach the failing worker of the next test, and stay failed for an hour.
+    await until(findRecord, (name) => name !== undefined);
   });
 
   it('retries a failed copy after an hour', async () => {
