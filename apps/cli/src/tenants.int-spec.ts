@@ -55,7 +55,7 @@ await describeWith(requireEtcd(), 'one tenant of a shared etcd', (tools) => {
       const written: bigint[] = [];
       for (let at = 0; !end.signal.aborted; at++) {
         written.push(await etcd.put(keyFor(B, at % 50), `write ${at}`));
-        await sleep(2);
+        await sleep(20);
       }
       return written;
     })();

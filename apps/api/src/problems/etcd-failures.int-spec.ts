@@ -103,6 +103,7 @@ await describeWith(
             return items.flatMap(({ code, cause }) => (code === 'etcd.member-down' ? cause : []));
           },
           ({ length }) => length > 0,
+          { maxExtraPauseMs: 0 },
         );
         expect(causes).toEqual([`The etcd member ${etcd.members[2]!.name} does not answer.`]);
       } finally {
@@ -124,6 +125,7 @@ await describeWith(
             return [...(await listTitles('stopped')), ...(await listTitles('locked'))];
           },
           ({ length }) => length >= 2,
+          { maxExtraPauseMs: 0 },
         );
         expect(titles).toEqual([
           'etcd unavailable: no member answers',

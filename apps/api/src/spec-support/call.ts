@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { type z } from 'zod';
 import { pollUntil } from '@etcd-kloset/timing';
@@ -63,20 +64,28 @@ function stringifyQuery(query: Readonly<Record<string, string | number>>): Recor
 /** Far above the normal duration of any wait, and below the limit of a test. */
 const WAIT_MS = 240_000;
 
-/** Polls until the condition holds. The error of a timeout shows the last result. */
+/**
+ * Polls until the condition holds. The error of a timeout shows the last result.
+ *
+ * @param maxExtraPauseMs 0 keeps the short interval, for a `look` that advances a simulated clock
+ */
 export async function until<Result>(
   look: () => Promise<Result> | Result,
   holds: (result: Result) => boolean,
+  { maxExtraPauseMs = 175 } = {},
 ): Promise<Result> {
   let result!: Result;
   const onTimeout = (): never => {
     throw new Error(`Timed out. The last result was ${inspect(result, { depth: 6 })}`);
   };
-  await pollUntil(async () => holds((result = await look())), {
-    intervalMs: 25,
-    timeoutMs: WAIT_MS,
-    onTimeout,
-  });
+  const startMs = performance.now();
+  const probe = async (): Promise<boolean> => {
+    if (holds((result = await look()))) return true;
+    // The requests take CPU time from the API, so a long wait polls less often.
+    await sleep(Math.min((performance.now() - startMs) / 10, maxExtraPauseMs));
+    return false;
+  };
+  await pollUntil(probe, { intervalMs: 25, timeoutMs: WAIT_MS, onTimeout });
   return result;
 }
 

@@ -16,7 +16,13 @@ interface Operation {
   >;
 }
 
-const ajv = new Ajv2020({ strict: false, allErrors: true, validateFormats: false });
+/** The optimizer takes a third of the compile time, and most validators run only a few times. */
+const ajv = new Ajv2020({
+  strict: false,
+  allErrors: true,
+  validateFormats: false,
+  code: { optimize: false },
+});
 ajv.addSchema(document, 'openapi.json');
 /** Cached by schema location, because compiling is slow. */
 const validators = new Map<string, ValidateFunction>();

@@ -187,7 +187,12 @@ describe('the requests for a change log with an interval of one second', () => {
 });
 
 describe('a restore from a change log with indexes and roll-ups', () => {
-  beforeEach(() => writeHistory(2));
+  let resetStorage: () => void;
+  beforeAll(async () => {
+    await writeHistory(2);
+    resetStorage = storage.saveState();
+  });
+  beforeEach(() => resetStorage());
 
   const flipByte = (id: string, position: number): void => {
     const { bytes } = storage.objects.get(changeLogObjectName(cluster.id, id))!;

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-import { describeWith, EtcdCluster, requireEtcd, run } from '@etcd-kloset/testing';
+import { describeWith, EtcdCluster, extendedCases, requireEtcd, run } from '@etcd-kloset/testing';
 
 import { crc32c } from './spec-support/crc32c.ts';
 import { toDigestLines, readFile } from './spec-support/read-file.ts';
@@ -92,7 +92,10 @@ await describeWith(requireEtcd(), 'the bbolt integrity check of etcdutl', ({ etc
   ];
   const hashes = new Map(shapes.map(([name, buckets]) => [name, statusHash(buckets)]));
 
-  describe.each([1024, 4096, 8192, 16384, 65536])('accepts pages of %i bytes', (pageSize) => {
+  // The smallest, the usual and the largest page size cover the sizes between them.
+  const pageSizes = [1024, 4096, 65536, ...extendedCases([8192, 16384])];
+
+  describe.each(pageSizes)('accepts pages of %i bytes', (pageSize) => {
     it.each(shapes)(
       'with %s',
       async (name, buckets) => {

@@ -6,6 +6,7 @@ import {
   describeWith,
   type EtcdClient,
   EtcdCluster,
+  isExtendedRun,
   requireEtcd,
   RestoredEtcd,
   testedEtcdVersions,
@@ -29,6 +30,8 @@ import { followCluster } from '@etcd-kloset/change-log';
 import { disableAuthAndReadRows } from './verify-restored-data.ts';
 
 const EVERY_MS = 400;
+/** The extended run restores every revision. A hash covers all rows since the compaction, so a sample also finds a wrong row. */
+const REVISION_STEP = isExtendedRun() ? 1 : 7;
 
 /** A member's state at its current revision. */
 interface State {
@@ -126,9 +129,15 @@ for (const version of testedEtcdVersions()) {
         return { moment, ...(await restoreToFile(moment, path.join(test.folder, `${revision}.db`))) };
       }
 
-      it('restores every revision with the hash and keys that a member had at that revision', async () => {
+      it('restores each chosen revision with the hash and keys that a member had at that revision', async () => {
         expect(states.size).toBeGreaterThan(200);
-        for (const state of states.values()) {
+        const history = [...states.values()];
+        // The revisions next to a compaction, and the first and the last one, are always restored.
+        const chosenStates = history.filter(
+          (_, at) =>
+            at % REVISION_STEP === 0 || history[at - 1]?.compactRevision !== history[at + 1]?.compactRevision,
+        );
+        for (const state of chosenStates) {
           const { revision, compactRevision } = state;
           const { file } = await restored(revision);
           const rows = (await disableAuthAndReadRows(file, test.folder))!;

@@ -91,12 +91,15 @@ async function maintainForMonths(): Promise<void> {
 }
 
 describe('the lock period', () => {
+  const { randomTimes } = globalThis as { randomTimes?: number };
   it.each([
-    { lockDays: 30, stepsPerSnapshot: 1 },
+    { lockDays: 30, stepsPerSnapshot: 8 },
     { lockDays: 8, stepsPerSnapshot: 10 },
     { lockDays: 2, stepsPerSnapshot: 2 },
+    // Only the fuzz campaign runs this case, because the first one covers its lock period with fewer snapshots.
+    ...(randomTimes === undefined ? [] : [{ lockDays: 30, stepsPerSnapshot: 1 }]),
   ])(
-    'of $lockDays days holds from the creation of each restore point, and expired objects go',
+    'of $lockDays days holds from the creation of each restore point, and expired objects go (steps per snapshot: $stepsPerSnapshot)',
     async ({ lockDays, stepsPerSnapshot }) => {
       await createStore(lockDays);
       const first = await backUp();

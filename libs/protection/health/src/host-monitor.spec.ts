@@ -37,8 +37,9 @@ let cluster: Cluster;
 let readingFile: ReadingFile;
 let snapshots: { id: string; digest: string }[];
 let segmentIds: string[];
+let resetCluster: () => void;
 
-beforeEach(async () => {
+beforeAll(async () => {
   nowMs = Date.parse('2026-03-01T00:00:10Z');
   const clock = {
     get now() {
@@ -58,7 +59,17 @@ beforeEach(async () => {
   await follow(10);
   await runRound();
   await follow(1);
+  const resetStorage = storage.saveState();
+  const saved = { nowMs, snapshots, segmentIds, reading: await readingFile.load() };
+  resetCluster = () => {
+    resetStorage();
+    nowMs = saved.nowMs;
+    snapshots = [...saved.snapshots];
+    segmentIds = [...saved.segmentIds];
+    readingFile = createReadingFile(saved.reading);
+  };
 });
+beforeEach(() => resetCluster());
 
 async function backUp(changes: Partial<SnapshotSummary> = {}): Promise<void> {
   const time = new Date(nowMs);

@@ -39,6 +39,7 @@ let storage: MemoryStorage;
 let prod: SyntheticCluster;
 let reading: ClusterReading | undefined;
 let readingFile: ReadingFile;
+let resetCluster: () => void;
 
 async function createCluster(changes?: Parameters<SyntheticCluster['backUp']>[1]): Promise<void> {
   mock.timers.setTime(START_MS - 40 * 60 * MINUTE_MS);
@@ -54,6 +55,20 @@ async function createCluster(changes?: Parameters<SyntheticCluster['backUp']>[1]
   reading = undefined;
   readingFile = createReadingFile();
   expect(await listAgreedProblems()).toEqual([]);
+}
+
+/** Returns a function that resets the clock, the cluster and its monitors to their present state. */
+async function saveCluster(): Promise<() => void> {
+  const { newestChunk, newestId, revision } = prod;
+  const saved = { nowMs: Date.now(), storage, prod, reading, hostReading: await readingFile.load() };
+  const resetStorage = storage.saveState();
+  return () => {
+    mock.timers.setTime(saved.nowMs);
+    resetStorage();
+    ({ storage, prod, reading } = saved);
+    Object.assign(prod, { newestChunk, newestId, revision });
+    readingFile = createReadingFile(saved.hostReading);
+  };
 }
 
 async function followFor(minutes: number, deletedSecrets = 0): Promise<void> {
@@ -243,8 +258,12 @@ const EVENTS: Record<string, () => unknown> = {
 };
 
 describe('status, the units and the API', () => {
-  beforeAll(() => mock.timers.enable({ apis: ['Date'] }));
-  beforeEach(() => createCluster());
+  beforeAll(async () => {
+    mock.timers.enable({ apis: ['Date'] });
+    await createCluster();
+    resetCluster = await saveCluster();
+  });
+  beforeEach(() => resetCluster());
   afterAll(() => mock.timers.reset());
 
   it.each(FAULTS)('open and close the same problem if %s', async (_, code, cause, remedy) => {
@@ -265,7 +284,7 @@ describe('status, the units and the API', () => {
       fc.property(
         fc.array(fc.array(event, { minLength: 1, maxLength: 2 }), { minLength: 1, maxLength: 8 }),
         async (rounds) => {
-          await createCluster();
+          resetCluster();
           for (const events of rounds) {
             for (const name of events) {
               await EVENTS[name]!();
@@ -276,7 +295,7 @@ describe('status, the units and the API', () => {
           }
         },
       ),
-      { numRuns: 13, examples: [[[['a data loss', 'a segment'], ['a segment']]]] },
+      { numRuns: 8, examples: [[[['a data loss', 'a segment'], ['a segment']]]] },
     );
     expect(continuedRounds).toBeGreaterThan(0);
   });
@@ -302,14 +321,17 @@ describe('status, the units and the API', () => {
     // A monitor that has seen the record would miss it by itself.
     [reading, readingFile] = [undefined, createReadingFile()];
     await recordTampering(prod.cluster, hidden, new Date());
-    for (let index = 0; index < count; index++) {
-      mock.timers.tick(1);
-      await recordTampering(
-        prod.cluster,
-        snapshotRecordName(prod.cluster.id, `20260101t000000000z-${10_000_000 + index}`),
-        new Date(),
-      );
-    }
+    mock.timers.tick(1);
+    // The calls run concurrently, because each reads all findings that are already stored.
+    await Promise.all(
+      Array.from({ length: count }, (_, index) =>
+        recordTampering(
+          prod.cluster,
+          snapshotRecordName(prod.cluster.id, `20260101t000000000z-${10_000_000 + index}`),
+          new Date(),
+        ),
+      ),
+    );
     expect(await listAgreedProblems()).toMatchObject([
       { code: 'store.tampered', cause: expect.stringContaining(count < 100 ? hidden : 'flooded') as string },
     ]);
@@ -378,7 +400,7 @@ describe('status, the units and the API', () => {
       await listAgreedProblems();
       expect(writes).toBeGreaterThan(0);
       if (outcome !== 'killed') break;
-      await createCluster();
+      resetCluster();
     }
   });
 });

@@ -84,6 +84,8 @@ export class ManagementCluster {
   /** The names of all steps that the run has started. */
   steps: readonly string[] = [];
   readonly #precious = new Set<string>();
+  /** The stored object that `run` was decompressed from. */
+  #observed: RestoreRun | undefined;
   #isVerified = false;
   #checkedVersion = 0;
   #hasServedRestoredData = false;
@@ -149,7 +151,7 @@ export class ManagementCluster {
       into: { ...into, ...fields },
       stepTimeoutSeconds: 900,
     };
-    this.run = this.kube.apply(runPath(name), { spec });
+    this.run = this.#observed = this.kube.apply<RestoreRun>(runPath(name), { spec });
   }
 
   approve(name = 'undo', plan = this.kube.read<RestoreRun>(runPath(name))!.status!.plan!.id): void {
@@ -239,7 +241,8 @@ export class ManagementCluster {
   }
 
   #observe(run: RestoreRun | undefined): void {
-    if (run === undefined) return;
+    if (run === undefined || run === this.#observed) return;
+    this.#observed = run;
     this.run = withDecompressedState(run);
     if (run.status?.state !== undefined) this.steps = this.run.status!.steps!.map(({ name }) => name);
   }

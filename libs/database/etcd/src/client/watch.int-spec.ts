@@ -4,6 +4,7 @@ import {
   ETCD_VERSIONS,
   type EtcdClient as Writer,
   type EtcdMember,
+  isExtendedRun,
   requireEtcd,
   ROOT,
 } from '@etcd-kloset/testing';
@@ -130,6 +131,9 @@ for (const version of ETCD_VERSIONS) {
 
     afterAll(() => cluster.stop());
 
+    // The client's flow control does not depend on the version, so the same tests against etcd 3.5 cover it.
+    const sendsLargeBacklogs = version === '3.5' || isExtendedRun();
+
     it('reports the compaction revision if its start is compacted', async () => {
       await writer.put('key', '1');
       const { revision: deleted } = await writer.delete('key');
@@ -147,20 +151,21 @@ for (const version of ETCD_VERSIONS) {
       await new Follower(client, { from: last }).reach(last);
     });
 
-    it('applies back-pressure through its window while the consumer is paused', async () => {
-      const client = await connect(cluster, { windowBytes: MIB });
-      const first = await writer.put('large', Buffer.alloc(MIB));
-      const follower = new Follower(client, { from: first });
-      await follower.reach(first);
-      const before = await sentBytes(cluster);
-      let last = first;
-      for (let i = 0; i < 20; i++) last = await writer.put('large', Buffer.alloc(MIB));
-      const held = (await sentBytes(cluster)) - before;
-      expect(held).toBeLessThan(5 * MIB);
-      await follower.reach(last);
-      expect((await sentBytes(cluster)) - before).toBeGreaterThan(20 * MIB);
-      await follower.stop();
-    });
+    if (sendsLargeBacklogs)
+      it('applies back-pressure through its window while the consumer is paused', async () => {
+        const client = await connect(cluster, { windowBytes: MIB });
+        const first = await writer.put('large', Buffer.alloc(MIB));
+        const follower = new Follower(client, { from: first });
+        await follower.reach(first);
+        const before = await sentBytes(cluster);
+        let last = first;
+        for (let i = 0; i < 20; i++) last = await writer.put('large', Buffer.alloc(MIB));
+        const held = (await sentBytes(cluster)) - before;
+        expect(held).toBeLessThan(5 * MIB);
+        await follower.reach(last);
+        expect((await sentBytes(cluster)) - before).toBeGreaterThan(20 * MIB);
+        await follower.stop();
+      });
 
     it('can start at the compaction revision when that is allowed', async () => {
       const from = await writer.put('key', 'at the compaction');
@@ -180,14 +185,15 @@ for (const version of ETCD_VERSIONS) {
       await follower.stop();
     });
 
-    it('catches up in fragments when the backlog exceeds the longest accepted message', async () => {
-      const from = await writer.put('large', '');
-      for (let i = 0; i < 66; i++) await writer.put('large', Buffer.alloc(MIB));
-      const follower = new Follower(await connect(cluster), { from });
-      await follower.reach(from + 66n);
-      for (let i = 0; i < 3; i++) await follower.reach(await writer.put('key', 'afterwards'));
-      await follower.stop();
-    });
+    if (sendsLargeBacklogs)
+      it('catches up in fragments when the backlog exceeds the longest accepted message', async () => {
+        const from = await writer.put('large', '');
+        for (let i = 0; i < 66; i++) await writer.put('large', Buffer.alloc(MIB));
+        const follower = new Follower(await connect(cluster), { from });
+        await follower.reach(from + 66n);
+        for (let i = 0; i < 3; i++) await follower.reach(await writer.put('key', 'afterwards'));
+        await follower.stop();
+      });
 
     it('fails when the cluster was recreated', async () => {
       const follower = new Follower(await connect(cluster), { from: await writer.put('key', 'old') });

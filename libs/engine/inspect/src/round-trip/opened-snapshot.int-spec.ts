@@ -9,6 +9,7 @@ import {
   type EtcdClient,
   EtcdCluster,
   type EtcdTools,
+  isExtendedRun,
   requireEtcd,
   RestoredEtcd,
   run,
@@ -37,6 +38,8 @@ import { viewSnapshot } from '../keys/view-snapshot.ts';
 
 const ALL = { rangeEnd: '\0' };
 const NO_HASH = { hash: undefined, compactRevision: undefined };
+/** The extended run restores every revision. The segments repeat every 20 revisions, so a step of 7 reaches each position in them. */
+const REVISION_STEP = isExtendedRun() ? 1 : 7;
 const [REVOKED, LEFT, KEPT, BEFORE] = [1n, 2n, 3n, 4n] as const;
 
 for (const version of testedEtcdVersions()) {
@@ -263,9 +266,10 @@ for (const version of testedEtcdVersions()) {
         return hashKV(rows, revision, [compactRevision])[0]!;
       }
 
-      it('restores and shows every revision', async () => {
+      it('restores and shows each chosen revision', async () => {
         const { compactRevision } = named.summary;
         for (let revision = first; revision <= last - 5; revision++) {
+          if ((revision - first) % REVISION_STEP !== 0 && revision !== last - 5) continue;
           const restorePoint = await deriveSnapshotAtRevision(named, revision);
           const { file, ...restored } = await restoreToFile(
             restorePoint,

@@ -64,6 +64,8 @@ export interface MemoryStorage extends Storage {
   lose(name: string): void;
   /** Removes every version that no lock protects now. */
   deleteUnlocked(): void;
+  /** Returns a function that resets the storage to its present content, so that tests can share an expensive history. */
+  saveState(): () => void;
 }
 
 let storageCount = 0;
@@ -300,7 +302,22 @@ export function createMemoryStorage({
     deleteUnlocked() {
       for (const [name, stored] of history) setHistory(name, stored.filter(isLocked));
     },
+    saveState() {
+      const savedLockDays = lockDays;
+      const savedHistory = new Map(Array.from(history, ([name, stored]) => [name, stored.map(copyVersion)]));
+      return () => {
+        for (const name of history.keys()) setHistory(name, []);
+        for (const [name, stored] of savedHistory) setHistory(name, stored.map(copyVersion));
+        lockDays = savedLockDays;
+        requests.length = 0;
+        download.bytes = 0;
+      };
+    },
   };
+}
+
+function copyVersion(version: MemoryVersion): MemoryVersion {
+  return { ...version, bytes: Buffer.from(version.bytes) };
 }
 
 async function sendAtOnce<T>(handle: () => T, options: RequestOptions | undefined): Promise<T> {
