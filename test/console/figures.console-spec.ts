@@ -17,6 +17,7 @@ await describeWith(requirePrograms(), 'the figures of a cluster without continuo
   const patch = (body: object) => bodyOf(clientOf(api()).PATCH('/v1/clusters/{cluster}', { params, body }));
   let etcd: EtcdCluster;
   let full: string;
+  let beforeSnapshots: Date;
   let incremental: string;
 
   beforeAll(async () => {
@@ -31,6 +32,7 @@ await describeWith(requirePrograms(), 'the figures of a cluster without continuo
       objectiveSeconds: 3600,
     };
     await bodyOf(clientOf(api()).PUT('/v1/clusters/{cluster}', { params, body }));
+    beforeSnapshots = new Date(Date.now() - 30_000);
     ({ snapshot: full } = await backupThroughApi(api(), 'prod'));
     await client.put('/d', 'small');
     // The state is certain for five seconds after a snapshot.
@@ -73,13 +75,13 @@ await describeWith(requirePrograms(), 'the figures of a cluster without continuo
 
   it('cover no time between two snapshots, where a click on the timeline selects the earlier one', async () => {
     const page = await install.open();
-    // A period of two minutes spreads the two snapshots over the chart.
+    // A short period spreads the two snapshots over the chart.
     await page.route('**/timeline?*', (route) =>
       route.continue({
         url: route
           .request()
           .url()
-          .replace(/since=.*/, 'since=2m+ago'),
+          .replace(/since=.*/, `since=${beforeSnapshots.toISOString()}`),
       }),
     );
     await goTo(page, 'clusters/prod');

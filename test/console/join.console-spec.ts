@@ -1,16 +1,16 @@
-import path from 'node:path';
 import { describeWith, run } from '@etcd-kloset/testing';
 import { parse } from 'yaml';
 import { findAccessibilityProblems } from './support/browser.ts';
 import { useEmptyInstall } from './support/describe-console.ts';
 import { requirePrograms } from './support/services.ts';
+import { runCommand } from '../e2e/support/command.ts';
 import { makeServicesStore } from '../e2e/support/services/test-store.ts';
 
 await describeWith(requirePrograms(), 'an installation with the printed entry of a join key', (programs) => {
   let joinKey: string;
   const install = useEmptyInstall(programs, async (folder) => {
     const words = ['services', 'api-key', '--name', 'fleet', '--role', 'join'];
-    const { stdout } = await run(process.execPath, [path.resolve('apps/cli/bin/etcd-kloset.js'), ...words]);
+    const { stdout } = await runCommand(words);
     joinKey = /ek_fleet_\S+/.exec(stdout)![0];
     const { folder: url, writerKeyFile } = await makeServicesStore(folder, 'main');
     return {

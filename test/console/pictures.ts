@@ -101,7 +101,7 @@ const PICTURES: readonly Picture[] = [
 
 const wanted = process.argv.slice(2);
 const programs = await requirePrograms();
-const demo = await startDemo(programs, undefined, { hasFaults: false });
+const demo = await startDemo(programs, { hasFaults: false });
 const browser = await openBrowser(programs.chromium);
 try {
   mkdirSync(FOLDER, { recursive: true });

@@ -27,7 +27,7 @@ await describeWith(requirePrograms(), 'the commands on the restore page', (progr
     await bodyOf(
       clientOf(api).PUT('/v1/clusters/{cluster}', {
         params,
-        body: { store: 'local', endpoints: [...etcd.endpoints], followSeconds: 10 },
+        body: { store: 'local', endpoints: [...etcd.endpoints], followSeconds: 2 },
       }),
     );
     const storedRevision = async (): Promise<number> =>

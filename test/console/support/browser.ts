@@ -7,14 +7,47 @@ export interface Visitor {
   readonly page: Page;
   /** Uncaught script errors, console errors, and requests to other hosts. */
   readonly errors: readonly string[];
+  /**
+   * Leaves the console, and undoes a test's changes to the profile, including its session and its errors.
+   * @returns false if the profile has a simulated clock, which cannot be removed
+   */
+  reset(): Promise<boolean>;
   close(): Promise<void>;
 }
 
 export const PHONE = { viewport: { width: 390, height: 800 } };
+const DESKTOP_VIEWPORT = { width: 1280, height: 720 };
+
+const DISABLED_FEATURES = [
+  // Each window would render the popups of its address bar, which costs as much CPU time as loading the console.
+  'WebUIOmniboxPopup',
+  'WebUIOmniboxAimPopup',
+  'WebUIOmniboxFullPopup',
+  'SpareRendererForSitePerProcess',
+  // Chromium reads only the last `--disable-features`, so these repeat the list that Playwright passes.
+  'AimEnabled',
+  'AvoidCorsURLLoaderRestartOnRedirect',
+  'AvoidUnnecessaryBeforeUnloadCheckSync',
+  'DestroyProfileOnBrowserClose',
+  'HttpsFirstBalancedModeAutoEnable',
+  'HttpsUpgrades',
+  'LensOverlay',
+  'MediaRouter',
+  'NetworkTimeServiceQuerying',
+  'OptimizationHints',
+  'PaintHolding',
+  'PreconnectToSearch',
+  'SuppressFullscreenFromUnfocusedView',
+  'ThirdPartyStoragePartitioning',
+];
 
 export function openBrowser(executablePath: string): Promise<Browser> {
-  // On a busy machine, the watchdog can stop the GPU process, and Chromium then exits.
-  const args = ['--disable-gpu-watchdog', ...(process.getuid?.() === 0 ? ['--no-sandbox'] : [])];
+  const args = [
+    // On a busy machine, the watchdog can stop the GPU process, and Chromium then exits.
+    '--disable-gpu-watchdog',
+    `--disable-features=${DISABLED_FEATURES.join()}`,
+    ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
+  ];
   return chromium.launch({ executablePath, args });
 }
 
@@ -24,7 +57,11 @@ export async function openConsole(
   address: string,
   options?: BrowserContextOptions,
 ): Promise<Visitor> {
-  const context = await browser.newContext({ baseURL: `${address}/`, ...options });
+  const context = await browser.newContext({
+    baseURL: `${address}/`,
+    viewport: DESKTOP_VIEWPORT,
+    ...options,
+  });
   // CI machines can be slow, and no test asserts a time.
   context.setDefaultTimeout(90_000);
   const page = await context.newPage();
@@ -40,7 +77,22 @@ export async function openConsole(
       errors.push(`unexpected request to ${request.url()}`);
   });
   await page.goto('./');
-  return { page, errors, close: () => context.close() };
+  const reset = async (): Promise<boolean> => {
+    if (!(await page.evaluate<string>('String(setTimeout)')).includes('[native code]')) return false;
+    await page.evaluate('localStorage.clear(); sessionStorage.clear()');
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await page.goto('about:blank');
+    await Promise.all([
+      context.clearCookies(),
+      context.clearPermissions(),
+      context.setOffline(false),
+      page.setViewportSize(DESKTOP_VIEWPORT),
+      page.emulateMedia({ media: null, colorScheme: 'light' }),
+    ]);
+    errors.length = 0;
+    return true;
+  };
+  return { page, errors, reset, close: () => context.close() };
 }
 
 export async function signIn(page: Page, key: string): Promise<void> {
@@ -58,19 +110,34 @@ export async function goTo(page: Page, view: string): Promise<void> {
   });
 }
 
-/** Lists the violations of axe's rules, and reports a page that is wider than the window or a dialog that hides its main button. */
-export async function findAccessibilityProblems(page: Page): Promise<string[]> {
+type AxeRules = 'all' | 'colours' | 'all but colours';
+const COLOUR_RULES = ['color-contrast', 'link-in-text-block'];
+
+export async function findAxeViolations(page: Page, rules: AxeRules): Promise<string[]> {
   // An element that is still fading in would fail the contrast rule.
   await page.evaluate(`Promise.allSettled(
     document.getAnimations().filter(({ effect }) => effect.getTiming().iterations < Infinity).map(({ finished }) => finished),
   )`);
-  // Legacy mode is faster, because it opens no helper page. It cannot check frames, and the console has none.
-  const { violations } = await new AxeBuilder({ page }).setLegacyMode().analyze();
+  // The builder would load axe into the page for each check, which takes longer than most checks.
+  const hasAxe = await page.evaluate<boolean>("'axe' in window");
+  const axe = new AxeBuilder({ page, ...(hasAxe && { axeSource: ';' }) })
+    // Legacy mode is faster, because it opens no helper page. It cannot check frames, and the console has none.
+    .setLegacyMode()
+    .options({ resultTypes: ['violations'] });
+  if (rules === 'colours') axe.withRules(COLOUR_RULES);
+  if (rules === 'all but colours') axe.disableRules(COLOUR_RULES);
+  const { violations } = await axe.analyze();
+  return violations.flatMap(({ id, nodes }) =>
+    nodes.map(({ html, failureSummary }) => `${id}: ${html}: ${failureSummary}`),
+  );
+}
+
+/** Lists the violations of axe's rules, and reports a page that is wider than the window or a dialog that hides its main button. */
+export async function findAccessibilityProblems(page: Page, rules: AxeRules = 'all'): Promise<string[]> {
+  const violations = await findAxeViolations(page, rules);
   const tooWide = await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth');
   return [
-    ...violations.flatMap(({ id, nodes }) =>
-      nodes.map(({ html, failureSummary }) => `${id}: ${html}: ${failureSummary}`),
-    ),
+    ...violations,
     ...(tooWide > 0 ? [`the page is ${tooWide} px wider than the window`] : []),
     ...(await findHiddenDialogButton(page)),
   ];

@@ -12,24 +12,39 @@ import {
   startServices,
 } from './services.ts';
 
-/** Starts Chromium for a suite, and returns a function that opens a page. A test fails if one of its pages logged an error. */
+/** The first start of the demo creates its history, which takes many minutes on a busy machine. */
+const DEMO_START_TIMEOUT_MS = 900_000;
+
+/**
+ * Starts Chromium for a suite, and returns a function that opens a page. A test fails if one of its pages logged an error.
+ * A new browser profile costs seconds of CPU time, so pages without options are reset and reused. They must all have one address.
+ */
 function useBrowser({
   chromium,
 }: Programs): (address: string, key?: string, options?: BrowserContextOptions) => Promise<Page> {
   let browser: Browser | undefined;
-  let visitors: Visitor[] = [];
+  const inUse: { readonly visitor: Visitor; readonly isReusable: boolean }[] = [];
+  let idle: Visitor[] = [];
   afterEach(async () => {
-    const errors = visitors.flatMap((visitor) => visitor.errors);
-    await Promise.all(visitors.map((visitor) => visitor.close()));
-    visitors = [];
+    const errors = inUse.flatMap(({ visitor }) => visitor.errors);
+    for (const { visitor, isReusable } of inUse.splice(0)) {
+      if (isReusable && (await visitor.reset().catch(() => false))) idle.push(visitor);
+      else await visitor.close();
+    }
     expect(errors).toEqual([]);
   });
   afterAll(() => browser?.close());
   return async (address, key, options) => {
     // Chromium starts after the suite's servers, and again if it has crashed during an earlier test.
-    if (browser?.isConnected() !== true) browser = await openBrowser(chromium);
-    const visitor = await openConsole(browser, address, options);
-    visitors.push(visitor);
+    if (browser?.isConnected() !== true) {
+      browser = await openBrowser(chromium);
+      idle = [];
+    }
+    const isReusable = options === undefined;
+    const reused = isReusable ? idle.pop() : undefined;
+    await reused?.page.goto('./');
+    const visitor = reused ?? (await openConsole(browser, address, options));
+    inUse.push({ visitor, isReusable });
     if (key !== undefined) await signIn(visitor.page, key);
     return visitor.page;
   };
@@ -38,22 +53,22 @@ function useBrowser({
 export interface DemoFixture {
   /** A restart replaces it. */
   readonly demo: Demo;
-  /** Opens the console in a new browser profile, and signs in if a key is named. */
+  /** Opens the console without a session, and signs in if a key is named. Another address needs options, even empty ones. */
   open(
-    as?: 'adminKey' | 'readerKey' | 'viewerKey',
+    as?: 'adminKey' | 'readerKey' | 'viewerKey' | 'removableKey',
     options?: BrowserContextOptions,
     address?: string,
   ): Promise<Page>;
   restart(): Promise<void>;
 }
 
-/** Defines browser tests that run against the demo. */
+/** Defines browser tests that run against the demo. Only one file may call it: see `startDemo`. */
 export function describeConsole(title: string, suite: (fixture: DemoFixture) => void): Promise<void> {
   return describeWith(requirePrograms(), title, (programs) => {
     let demo: Demo;
     beforeAll(async () => {
       demo = await startDemo(programs);
-    });
+    }, DEMO_START_TIMEOUT_MS);
     afterAll(() => demo.stop());
     const open = useBrowser(programs);
     suite({
@@ -63,7 +78,8 @@ export function describeConsole(title: string, suite: (fixture: DemoFixture) => 
       open: (as, options, address = demo.address) => open(address, as && demo[as], options),
       async restart() {
         await demo.stop();
-        demo = await startDemo(programs, Number(new URL(demo.address).port));
+        const port = Number(new URL(demo.address).port);
+        demo = { ...demo, ...(await startServices(demo.state, programs, ['--demo'], port)) };
       },
     });
   });

@@ -39,16 +39,19 @@ export interface Demo extends Services {
   readonly readerKey: string;
   /** The tests add this key, because the demo has no viewer. */
   readonly viewerKey: string;
+  /** A second reader, which a test can remove without affecting the later tests. */
+  readonly removableKey: string;
 }
 
 const VIEWER = newApiKey('viewer');
+const REMOVABLE = newApiKey('removable');
 
 /**
- * Starts the demo. All test files share one demo folder, so its history is created only once, and a file sees the changes of earlier
- * files. To skip the creation while working on the console, set `ETCD_KLOSET_DEMO` to the folder of a demo that is not running.
+ * Starts the demo. Its folder fixes the ports of its etcd members, so only one test file of a run may call this function.
+ * To skip the creation while working on the console, set `ETCD_KLOSET_DEMO` to the folder of a demo that is not running.
  * By default the demo has the broken clusters that the tests need. Its folder must have begun with `{"hasFaults":true}` in `demo.json`.
  */
-export async function startDemo(programs: Programs, port?: number, { hasFaults = true } = {}): Promise<Demo> {
+export async function startDemo(programs: Programs, { hasFaults = true } = {}): Promise<Demo> {
   const state =
     process.env['ETCD_KLOSET_DEMO'] ??
     (await ensureSharedFixtureFolder(hasFaults ? 'demo' : 'healthy-demo', async (folder) => {
@@ -56,22 +59,27 @@ export async function startDemo(programs: Programs, port?: number, { hasFaults =
       await (await startServices(folder, programs, ['--demo'])).stop();
     }));
   await changeKeys(state, (keys) => [
-    ...keys.filter(({ name }) => name !== 'viewer'),
+    ...keys.filter(({ name }) => name !== 'viewer' && name !== 'removable'),
     { name: 'viewer', role: 'viewer', hash: VIEWER.hash },
+    { name: 'removable', role: 'reader', hash: REMOVABLE.hash, showSecrets: true },
   ]);
-  const services = await startServices(state, programs, ['--demo'], port);
-  return { ...services, readerKey: await readKey(state, 'reader-key'), viewerKey: VIEWER.token };
+  const services = await startServices(state, programs, ['--demo']);
+  return {
+    ...services,
+    readerKey: await readKey(state, 'reader-key'),
+    viewerKey: VIEWER.token,
+    removableKey: REMOVABLE.token,
+  };
 }
 
 type Keys = readonly Readonly<Record<string, unknown>>[];
 
-/** Changes the API keys in a demo's configuration, and returns the previous ones. */
-export async function changeKeys(state: string, change: (keys: Keys) => Keys): Promise<Keys> {
+/** Changes the API keys in a demo's configuration. */
+export async function changeKeys(state: string, change: (keys: Keys) => Keys): Promise<void> {
   const file = path.join(state, 'etcd-kloset.yaml');
   const config = JSON.parse(await readFile(file, 'utf8')) as { api: { keys: Keys } };
   const { keys } = config.api;
   await writeFile(file, JSON.stringify({ ...config, api: { ...config.api, keys: change(keys) } }));
-  return keys;
 }
 
 async function readKey(state: string, name: string): Promise<string> {

@@ -1,6 +1,7 @@
 import { copyFile, mkdtemp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { run } from '@etcd-kloset/testing';
+import { PROGRAM } from '../../e2e/support/command.ts';
 import { type Services } from './services.ts';
 
 interface Workstation {
@@ -17,8 +18,12 @@ export async function createWorkstation(
 ): Promise<Workstation> {
   const folder = await mkdtemp(path.join(parent, 'workstation-'));
   await copyFile(path.join(state, 'identity.txt'), path.join(folder, 'identity.txt'));
-  const script = `#!/bin/sh\nexec "${process.execPath}" "${path.resolve('apps/cli/bin/etcd-kloset.js')}" "$@"\n`;
+  const script = `#!/bin/sh\nexec "${process.execPath}" "${PROGRAM}" "$@"\n`;
   await writeFile(path.join(folder, 'etcd-kloset'), script, { mode: 0o755 });
-  const options = { cwd: folder, env: { ...env, HOME: folder, PATH: `${folder}:${env.PATH}` } };
+  const { NODE_COMPILE_CACHE } = process.env;
+  const options = {
+    cwd: folder,
+    env: { NODE_COMPILE_CACHE, ...env, HOME: folder, PATH: `${folder}:${env.PATH}` },
+  };
   return { folder, run: async (commands) => (await run('sh', ['-ec', commands], options)).stdout };
 }

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
-import { findAccessibilityProblems } from './support/browser.ts';
-import { describeConsole } from './support/describe-console.ts';
+import { findAccessibilityProblems } from '../support/browser.ts';
+import { type DemoFixture } from '../support/describe-console.ts';
 
 const PRICES = '/registry/configmaps/shop/prices';
 
-await describeConsole('the key browser', (fixture) => {
+export function defineKeyBrowserTests(fixture: DemoFixture): void {
   it('opens an object with the keyboard, and restores the version from before the change that the diff shows', async () => {
     const page = await fixture.open('readerKey');
     await page.goto('./#/snapshots/latest/keys?cluster=shop-eu&prefix=/registry/configmaps/shop/');
@@ -89,4 +89,4 @@ await describeConsole('the key browser', (fixture) => {
       );
     }
   });
-});
+}

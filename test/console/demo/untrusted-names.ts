@@ -1,8 +1,8 @@
 import { bodyOf } from '@etcd-kloset/client';
 import { type Locator, type Page } from 'playwright-core';
-import { backupThroughApi, clientOf } from '../e2e/support/services/api-calls.ts';
-import { goTo, PHONE } from './support/browser.ts';
-import { describeConsole } from './support/describe-console.ts';
+import { backupThroughApi, clientOf } from '../../e2e/support/services/api-calls.ts';
+import { goTo, PHONE } from '../support/browser.ts';
+import { type DemoFixture } from '../support/describe-console.ts';
 
 /** The right-to-left override, which reverses the rest of its line. */
 const RTL_OVERRIDE = '\u202e';
@@ -15,7 +15,7 @@ const MEGABYTE = 1_000_000;
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
 
-await describeConsole('untrusted names and values in the console', (fixture) => {
+export function defineUntrustedNamesTests(fixture: DemoFixture): void {
   let snapshot: string;
   let etcdUrl: string;
 
@@ -141,7 +141,7 @@ await describeConsole('untrusted names and values in the console', (fixture) => 
     await accept.waitFor({ state: 'detached' });
     await page.unrouteAll({ behavior: 'wait' });
   });
-});
+}
 
 async function findRenderingProblems(page: Page): Promise<string[]> {
   const tooWide = await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth');

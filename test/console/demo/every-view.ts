@@ -1,5 +1,6 @@
-import { findAccessibilityProblems, goTo, PHONE, signIn } from './support/browser.ts';
-import { describeConsole } from './support/describe-console.ts';
+import { type BrowserContextOptions, type Page } from 'playwright-core';
+import { findAccessibilityProblems, findAxeViolations, goTo, PHONE, signIn } from '../support/browser.ts';
+import { type DemoFixture } from '../support/describe-console.ts';
 
 /** These are opened as an administrator, who sees every control. */
 const VIEWS = [
@@ -20,49 +21,84 @@ const VIEWS = [
   'audit',
   'notifications',
 ];
+const EVERY_VIEW_TIMEOUT_MS = 900_000;
 
-await describeConsole('every page of the console', (fixture) => {
-  for (const [how, options] of [
-    ['in light colours', { colorScheme: 'light' }],
-    ['in dark colours', { colorScheme: 'dark' }],
-    ['on a phone', PHONE],
-  ] as const) {
-    it(`is accessible and fits the window, ${how}`, async () => {
-      let page = await fixture.open(undefined, options);
-      const found: string[] = [];
-      const check = async (view: string): Promise<void> => {
-        for (const problem of await findAccessibilityProblems(page)) found.push(`${view}: ${problem}`);
-      };
-      await check('signing in');
-      await signIn(page, fixture.demo.adminKey);
-      for (const view of VIEWS) {
-        await goTo(page, view);
-        await check(view);
-      }
-      await goTo(page, 'clusters/shop-eu');
-      await page.getByRole('button', { name: 'Test connection' }).click();
-      await page.getByText('3 of 3 members answered.').waitFor();
-      await page.getByRole('cell', { name: 'leader' }).waitFor();
-      await check('a cluster and its members');
+export function defineEveryViewTests(fixture: DemoFixture, isExtended: boolean): void {
+  /** Opens every view, and returns the problems that `findProblems` reports for each. */
+  async function checkEveryView(
+    findProblems: (page: Page) => Promise<string[]>,
+    options?: BrowserContextOptions,
+  ): Promise<string[]> {
+    let page = await fixture.open(undefined, options);
+    const found: string[] = [];
+    const check = async (view: string): Promise<void> => {
+      for (const problem of await findProblems(page)) found.push(`${view}: ${problem}`);
+    };
+    await page.getByRole('textbox', { name: 'API key' }).waitFor();
+    await check('signing in');
+    await signIn(page, fixture.demo.adminKey);
+    for (const view of VIEWS) {
+      await goTo(page, view);
+      await check(view);
+    }
+    await goTo(page, 'clusters/shop-eu');
+    await page.getByRole('button', { name: 'Test connection' }).click();
+    await page.getByText('3 of 3 members answered.').waitFor();
+    await page.getByRole('cell', { name: 'leader' }).waitFor();
+    await check('a cluster and its members');
 
-      page = await fixture.open('readerKey', options);
-      await goTo(page, 'snapshots/latest/keys?cluster=shop-eu&key=/registry/configmaps/shop/prices');
-      await check('keys');
-      await goTo(page, 'snapshots/latest/diff?cluster=shop-eu');
-      const from = page.getByRole('combobox', { name: 'From', exact: true });
-      await from.locator('optgroup option').nth(20).waitFor({ state: 'attached' });
-      await from.selectOption(await from.locator('option').last().getAttribute('value'));
-      await page.getByRole('button', { name: 'configmaps in shop' }).click();
-      await page.getByRole('checkbox', { name: 'Select prices' }).check();
-      await page.getByRole('button', { name: 'prices', exact: true }).click();
-      await page.getByText('CURRENCY: EUR').waitFor();
-      await check('changes');
-      await page.getByRole('button', { name: 'Restore earlier state' }).click();
-      await page.getByRole('button', { name: /^Download/ }).waitFor();
-      await check('the restore dialog');
-      expect(found).toEqual([]);
-    });
+    page = await fixture.open('readerKey', options);
+    await goTo(page, 'snapshots/latest/keys?cluster=shop-eu&key=/registry/configmaps/shop/prices');
+    await check('keys');
+    await goTo(page, 'snapshots/latest/diff?cluster=shop-eu');
+    const from = page.getByRole('combobox', { name: 'From', exact: true });
+    await from.locator('optgroup option').nth(20).waitFor({ state: 'attached' });
+    await from.selectOption(await from.locator('option').last().getAttribute('value'));
+    await page.getByRole('button', { name: 'configmaps in shop' }).click();
+    await page.getByRole('checkbox', { name: 'Select prices' }).check();
+    await page.getByRole('button', { name: 'prices', exact: true }).click();
+    await page.getByText('CURRENCY: EUR').waitFor();
+    await check('changes');
+    await page.getByRole('button', { name: 'Restore earlier state' }).click();
+    await page.getByRole('button', { name: /^Download/ }).waitFor();
+    await check('the restore dialog');
+    return found;
   }
+
+  it(
+    'is accessible and fits the window, in light and in dark colours',
+    async () => {
+      const found = await checkEveryView(async (page) => [
+        ...(await findAccessibilityProblems(page)),
+        ...(await findDarkColourProblems(page)),
+      ]);
+      expect(found).toEqual([]);
+    },
+    EVERY_VIEW_TIMEOUT_MS,
+  );
+
+  it(
+    'is accessible and fits the window, on a phone',
+    async () => {
+      expect(
+        await checkEveryView((page) => findAccessibilityProblems(page, 'all but colours'), PHONE),
+      ).toEqual([]);
+    },
+    EVERY_VIEW_TIMEOUT_MS,
+  );
+
+  // The two tests above apply the rules that dark colours or a phone can affect.
+  if (isExtended)
+    it.each([
+      ['in dark colours', { colorScheme: 'dark' }],
+      ['on a phone', PHONE],
+    ] as const)(
+      'passes all accessibility rules, %s',
+      async (_, options) => {
+        expect(await checkEveryView(findAccessibilityProblems, options)).toEqual([]);
+      },
+      EVERY_VIEW_TIMEOUT_MS,
+    );
 
   it('hides the actions that a viewer is not allowed to perform', async () => {
     const offered =
@@ -178,11 +214,23 @@ await describeConsole('every page of the console', (fixture) => {
     const goodIcon = (name: string) => page.getByRole('cell', { name }).locator('svg[color*=good]');
     await goTo(page, 'stores');
     await goodIcon('second-site local').waitFor();
-    await page.getByText('Replication behind').waitFor({ timeout: 120_000 });
+    await page.getByText('Replication behind').waitFor({ timeout: 240_000 });
     expect(await goodIcon('archive local').count()).toBe(0);
     await page.route('**/stores/second-site/maintenance', (route) => route.abort());
     await page.reload();
     await page.getByText('Replication behind').waitFor();
     expect(await goodIcon('second-site local').count()).toBe(0);
   });
-});
+}
+
+/** Switches the page to dark colours for the check, which is quicker than opening the view again. */
+async function findDarkColourProblems(page: Page): Promise<string[]> {
+  const switchTo = async (colorScheme: 'light' | 'dark'): Promise<void> => {
+    await page.emulateMedia({ colorScheme });
+    await page.locator(`html[data-mantine-color-scheme=${colorScheme}]`).waitFor({ state: 'attached' });
+  };
+  await switchTo('dark');
+  const problems = await findAxeViolations(page, 'colours');
+  await switchTo('light');
+  return problems.map((problem) => `in dark colours: ${problem}`);
+}

@@ -1,12 +1,9 @@
-import { temporaryFolder } from '@etcd-kloset/testing';
 import { type components } from '@etcd-kloset/client';
-import { goTo } from './support/browser.ts';
-import { describeConsole } from './support/describe-console.ts';
-import { createWorkstation } from './support/workstation.ts';
+import { goTo } from '../support/browser.ts';
+import { type DemoFixture } from '../support/describe-console.ts';
+import { createWorkstation } from '../support/workstation.ts';
 
-const folder = temporaryFolder();
-
-await describeConsole('the tab "Recent changes"', (fixture) => {
+export function defineRecentChangesTests(fixture: DemoFixture, folder: string): void {
   it('shows the same entries, changes and commands as `revert`', async () => {
     const workstation = await createWorkstation(folder, fixture.demo, { PATH: process.env['PATH']! });
     const output = await workstation.run(
@@ -46,4 +43,4 @@ await describeConsole('the tab "Recent changes"', (fixture) => {
     await page.getByRole('switch', { name: 'Include Secrets' }).click();
     await page.getByRole('button', { name: `Download ${count} objects` }).waitFor();
   });
-});
+}

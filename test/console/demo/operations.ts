@@ -4,11 +4,11 @@ import { bodyOf } from '@etcd-kloset/client';
 import { TcpProxy } from '@etcd-kloset/testing';
 import { type Page, type Request } from 'playwright-core';
 import { parse } from 'yaml';
-import { backupThroughApi, clientOf, committed } from '../e2e/support/services/api-calls.ts';
-import { expandRow, findAccessibilityProblems, goTo, PHONE, signIn } from './support/browser.ts';
-import { describeConsole } from './support/describe-console.ts';
+import { backupThroughApi, clientOf, committed } from '../../e2e/support/services/api-calls.ts';
+import { expandRow, findAccessibilityProblems, goTo, PHONE, signIn } from '../support/browser.ts';
+import { type DemoFixture } from '../support/describe-console.ts';
 
-await describeConsole('daily operations in the console', (fixture) => {
+export function defineOperationsTests(fixture: DemoFixture): void {
   const api = () => ({ apiUrl: fixture.demo.address, apiKey: fixture.demo.adminKey });
 
   it('show on a phone that a cluster has missed its RPO, and back it up', async () => {
@@ -213,7 +213,7 @@ await describeConsole('daily operations in the console', (fixture) => {
       await bodyOf(client.DELETE('/v1/clusters/{cluster}', stopped));
     }
   });
-});
+}
 
 /** A headless browser treats all its tabs as visible, so the change is simulated. */
 async function setVisibility(page: Page, value: 'hidden' | 'visible'): Promise<void> {

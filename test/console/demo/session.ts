@@ -1,11 +1,12 @@
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { type AddressInfo } from 'node:net';
-import { goTo, signIn } from './support/browser.ts';
-import { changeKeys } from './support/services.ts';
-import { describeConsole } from './support/describe-console.ts';
+import { type Page } from 'playwright-core';
+import { goTo, signIn } from '../support/browser.ts';
+import { changeKeys } from '../support/services.ts';
+import { type DemoFixture } from '../support/describe-console.ts';
 
-await describeConsole('a console session', (fixture) => {
+export function defineSessionTests(fixture: DemoFixture): void {
   it('starts with an API key that scripts cannot read afterwards, and ends on sign-out', async () => {
     const { adminKey } = fixture.demo;
     const page = await fixture.open();
@@ -92,20 +93,24 @@ await describeConsole('a console session', (fixture) => {
   });
 
   it('survives a restart, and removes a revealed Secret from an untouched page when its key is removed', async () => {
-    const page = await fixture.open('readerKey');
-    await fixture.restart();
+    const survivor = await fixture.open('readerKey');
+    const page = await fixture.open('removableKey');
     await page.clock.install();
     await page.reload();
-    await goTo(page, 'snapshots/latest/keys?cluster=shop-eu&key=/registry/secrets/shop/prices');
-    await page.getByRole('button', { name: 'Reveal' }).click();
-    await page.getByText('masked:').waitFor({ state: 'detached' });
+    await revealSecret(page);
 
-    const { state } = fixture.demo;
-    const before = await changeKeys(state, (keys) => keys.filter(({ name }) => name !== 'demo-reader'));
+    await changeKeys(fixture.demo.state, (keys) => keys.filter(({ name }) => name !== 'removable'));
     await fixture.restart();
-    await changeKeys(state, () => before);
+    await survivor.reload();
+    await revealSecret(survivor);
     // Trigger the page's next poll.
     await page.clock.fastForward('01:00');
     await page.getByText('You were signed out').waitFor();
   });
-});
+}
+
+async function revealSecret(page: Page): Promise<void> {
+  await goTo(page, 'snapshots/latest/keys?cluster=shop-eu&key=/registry/secrets/shop/prices');
+  await page.getByRole('button', { name: 'Reveal' }).click();
+  await page.getByText('masked:').waitFor({ state: 'detached' });
+}
