@@ -63,7 +63,9 @@ await describeWith(
         `endpoint=${minio.endpoint}`,
       );
       const script = `cd ${folder}; etcd-kloset() { ${process.execPath} ${PROGRAM} "$@"; }\n(set -e\n${block}) 2>&1; echo "exit $?"`;
-      const { stdout } = await run('bash', ['-c', script], { env: { ...env, BEFORE: before } });
+      const { stdout } = await run('bash', ['-c', script], {
+        env: { ...env, BEFORE: before, NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] },
+      });
       expectOnPage(PAGE, transcript, stdout);
       return stdout;
     }

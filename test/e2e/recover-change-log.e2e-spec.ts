@@ -23,7 +23,7 @@ import { SimulatedHost } from './support/hosts/simulated-host.ts';
 import { TERMINAL, runInTerminal } from './support/terminal.ts';
 
 const folder = temporaryFolder();
-const sshEnvironment = installFakeSsh(folder);
+const sshEnvironment = installFakeSsh(folder, ['host']);
 
 await describeWith(requireEtcd(), 'recover to a restore point in the change log', (tools) => {
   let reaper: Reaper;

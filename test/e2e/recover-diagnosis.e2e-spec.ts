@@ -4,6 +4,7 @@ import { globSync, mkdirSync, readFileSync, renameSync, rmSync, truncateSync, wr
 import path from 'node:path';
 import {
   describeWith,
+  extendedCases,
   makeCertificates,
   needs,
   type Reaper,
@@ -25,8 +26,17 @@ interface Finding {
   readonly steps: readonly { readonly command?: string }[];
 }
 
+type Fault = [
+  fault: string,
+  problem: string,
+  remedy: string,
+  size: number,
+  value: string,
+  breakCluster: () => Promise<unknown>,
+];
+
 const folder = temporaryFolder();
-const environment = installFakeSsh(folder);
+const environment = installFakeSsh(folder, ['cp1', 'cp2', 'cp3']);
 const DATABASE = 'var/lib/etcd/member/snap/db';
 const UNIT = 'etc/systemd/system/etcd.service';
 const [OLD, NEW] = ['backed up', 'written after the backup'];
@@ -143,23 +153,13 @@ await describeWith(requireEtcd(), 'the diagnosis of recover', (tools) => {
   });
   afterEach(async () => {
     await Promise.all(hosts.map((host) => host.remove()));
-    // The program that `--ssh` has copied stays, because copying it takes longer than a test.
     for (const file of globSync(`${folder}/cp*/{etc,run,var/lib/etcd,var/lib/etcd-kloset/*.json}`))
       rmSync(file, { recursive: true });
     hosts = [];
   });
   afterAll(() => reaper.cancelCleanup());
 
-  it.each<
-    [
-      fault: string,
-      problem: string,
-      remedy: string,
-      size: number,
-      value: string,
-      breakCluster: () => Promise<unknown>,
-    ]
-  >([
+  it.each<Fault>([
     ['a database at its quota', 'no-space', 'repair', 1, NEW, exceedQuota],
     [
       'one truncated database of three',
@@ -169,35 +169,38 @@ await describeWith(requireEtcd(), 'the diagnosis of recover', (tools) => {
       NEW,
       () => truncateDatabase(hosts[2]!).then(() => first.get('a')),
     ],
-    [
-      'two truncated databases of three',
-      'lost-quorum',
-      'member',
-      3,
-      NEW,
-      () => Promise.all(hosts.slice(1).map(truncateDatabase)),
-    ],
     ['one altered database of three', 'broken-member', 'rejoin', 3, NEW, corruptValue],
-    [
-      'three stopped members, of which one is altered',
-      'lost-quorum',
-      'member',
-      3,
-      NEW,
-      () => corruptValue().then(() => Promise.all(hosts.map(stop))),
-    ],
-    ['a stopped member with intact data', 'lost-quorum', 'member', 1, NEW, () => stop(first)],
     ['a corrupt write-ahead log', 'corrupt-log', 'member', 1, NEW, corruptLog],
     ['a truncated database', 'lost-data', 'snapshot', 1, OLD, () => truncateDatabase(first)],
-    ['a member that has started empty', 'lost-data', 'snapshot', 1, OLD, restartEmpty],
-    [
-      'an emptied member that is stopped',
-      'lost-data',
-      'snapshot',
-      1,
-      OLD,
-      () => restartEmpty().then(() => stop(first)),
-    ],
+    // diagnose-cluster.spec.ts tests these diagnoses, and choose-source-member.spec.ts tests whose data is used.
+    ...extendedCases<Fault>([
+      [
+        'two truncated databases of three',
+        'lost-quorum',
+        'member',
+        3,
+        NEW,
+        () => Promise.all(hosts.slice(1).map(truncateDatabase)),
+      ],
+      [
+        'three stopped members, of which one is altered',
+        'lost-quorum',
+        'member',
+        3,
+        NEW,
+        () => corruptValue().then(() => Promise.all(hosts.map(stop))),
+      ],
+      ['a stopped member with intact data', 'lost-quorum', 'member', 1, NEW, () => stop(first)],
+      ['a member that has started empty', 'lost-data', 'snapshot', 1, OLD, restartEmpty],
+      [
+        'an emptied member that is stopped',
+        'lost-data',
+        'snapshot',
+        1,
+        OLD,
+        () => restartEmpty().then(() => stop(first)),
+      ],
+    ]),
   ])('reports %s as %s, and its remedy (%s) works', async (_, problem, remedy, size, value, breakCluster) => {
     await startCluster(size);
     await breakCluster();

@@ -14,7 +14,7 @@ import { installFakeSsh } from './support/hosts/fake-ssh.ts';
 import { SimulatedHost } from './support/hosts/simulated-host.ts';
 
 const folder = temporaryFolder();
-const environment = installFakeSsh(folder);
+const environment = installFakeSsh(folder, ['etcd1', 'cp1']);
 const CONFIG = '/etc/kubernetes/pki/encryption.yaml';
 const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
 const KEY = randomBytes(32);

@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import path from 'node:path';
 import {
   describeWith,
+  isExtendedRun,
   reserveFreePorts,
   needs,
   type Reaper,
@@ -23,7 +24,7 @@ import { installFakeSsh } from './support/hosts/fake-ssh.ts';
 import { SimulatedHost } from './support/hosts/simulated-host.ts';
 
 const folder = temporaryFolder();
-const environment = installFakeSsh(folder);
+const environment = installFakeSsh(folder, ['cp1', 'mgmt1', 'capi-1']);
 const KEY = '/registry/configmaps/default/a';
 /** Each Kubernetes cluster begins with the same row for this key. */
 const COMMON_KEY = '/registry/ranges/serviceips';
@@ -377,9 +378,11 @@ await describeWith(requireEtcd(), 'recover', (tools) => {
       expect(files).toEqual(['lib']);
     });
 
-    it('is mounted with noexec, runs the program from another folder', async () => {
-      expect((await copyProgram({ var: 'noexec' })).stderr).toContain('empty has neither etcd nor kubeadm');
-      expect(existsSync(path.join(folder, 'empty/opt/etcd-kloset-recovery/program'))).toBe(true);
-    });
+    // install-program.spec.ts tests the choice of the folder, and recover-ssh.e2e-spec.ts runs a copied program.
+    if (isExtendedRun())
+      it('is mounted with noexec, runs the program from another folder', async () => {
+        expect((await copyProgram({ var: 'noexec' })).stderr).toContain('empty has neither etcd nor kubeadm');
+        expect(existsSync(path.join(folder, 'empty/opt/etcd-kloset-recovery/program'))).toBe(true);
+      });
   });
 });

@@ -116,7 +116,7 @@ await describeWith(requireEtcd(), 'recover on a distribution with its own restor
 
   it('prints the K3s procedure with --ssh, preceded by the commands that copy the snapshot to the host', async () => {
     const words = ['recover', 'latest', ...owner, '--ssh', 'k3s', '--host-root', '.', '--yes'];
-    const { next } = await runJson<HandedOver>(words, installFakeSsh(folder));
+    const { next } = await runJson<HandedOver>(words, installFakeSsh(folder, ['k3s']));
     expect(next.map(({ command }) => command).join('\n')).toMatch(
       /^etcd-kloset restore .* --bump-revision 1000000000 --output (\S+)\n +ssh k3s .*snapshots\/\1' < \1[^]*--cluster-reset-restore-path=\S+\/\1 /,
     );

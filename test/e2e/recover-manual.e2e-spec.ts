@@ -49,7 +49,10 @@ await describeWith(requireEtcd(), 'the recovery in the manual', (tools) => {
 
   it('prints what the pages show after all members have lost their data', async () => {
     const [store, keyFile] = [path.join(folder, 'store'), path.join(folder, 'identity.txt')];
-    const workstation = { ...installFakeSsh(folder), XDG_STATE_HOME: path.join(folder, 'state') };
+    const workstation = {
+      ...installFakeSsh(folder, ['cp1', 'cp2', 'cp3']),
+      XDG_STATE_HOME: path.join(folder, 'state'),
+    };
     const environment = {
       ...workstation,
       ETCD_KLOSET_STORE: store,

@@ -16,7 +16,7 @@ import { installFakeSsh } from './support/hosts/fake-ssh.ts';
 import { SimulatedHost } from './support/hosts/simulated-host.ts';
 
 const folder = temporaryFolder();
-const environment = installFakeSsh(folder);
+const environment = installFakeSsh(folder, ['cp1', 'cp2', 'cp3']);
 const store = path.join(folder, 'store');
 const owner = ['--store', store, '--key-file', path.join(folder, 'identity.txt')];
 

@@ -266,6 +266,25 @@ await describeWith(requireEtcd(), 'recover on one host', (tools) => {
     expect(await runCommand(forget)).toMatchObject({ code: 0 });
   });
 
+  it('ignores a later backup with --as-of, also when it resumes, and resumes no other recovery', async () => {
+    const [store, identity] = [path.join(folder, 'third-store'), path.join(folder, 'third.key')];
+    await runJson(['init', store, '--generate-identity', identity]);
+    const cluster = ['--store', store, '--key-file', identity, '--cluster', 'prod'];
+    const backUp = async (value: string): Promise<void> => {
+      await host.put('a', value);
+      await runJson(['backup', ...cluster, '--endpoints', host.endpoint]);
+    };
+    await backUp('true');
+    const command = [...cluster, '--as-of', new Date().toISOString()];
+    await backUp('forged');
+    expect(await isCutOffAt(4, ...command)).toBe(true);
+    expect((await recover('--from-member', ...cluster)).stderr).toContain(
+      'this command asks for a different recovery',
+    );
+    const { code, stderr } = await recover(...command);
+    expect(code === 0 ? await host.get('a') : stderr).toBe('true');
+  });
+
   it('restores a cluster with authentication enabled, and compares its database file for lack of a password', async () => {
     const root = { name: 'root', password: 'secret' };
     await host.put('a', 'of the backup');

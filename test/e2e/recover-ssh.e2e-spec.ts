@@ -2,6 +2,7 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import {
   describeWith,
+  isExtendedRun,
   reserveFreePorts,
   type Reaper,
   requireEtcd,
@@ -19,7 +20,8 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
   let reaper: Reaper;
   let owner: string[];
   let hosts: [SimulatedHost, SimulatedHost, SimulatedHost];
-  const environment = installFakeSsh(folder);
+  // The first host gets a real copy of the program.
+  const environment = installFakeSsh(folder, ['cp2', 'cp3']);
   const ALL = ['--ssh', 'cp1,cp2,cp3'];
   const words = (...more: string[]): string[] => ['recover', ...more, ...owner, '--host-root', '.'];
   const recover = (...more: string[]): Promise<CommandResult> => runCommand(words(...more), environment);
@@ -118,15 +120,17 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
     expect(await hosts[2].get(KEY)).toBe('written since');
   });
 
-  it('undoes a recovery that was interrupted after the swap', async () => {
-    expect(await runUntilOutput('step 6 of ', words('latest', ...ALL, '--yes'), environment)).toBe(true);
-    expect((await recover('--from-member', ...ALL, '--yes')).stderr).toContain(
-      'this command asks for a different recovery',
-    );
-    const undo = await recover('latest', ...ALL, '--yes', '--undo');
-    expect(undo.code === 0 ? 'undone' : undo.stderr).toBe('undone');
-    expect(await hosts[2].get(KEY)).toBe('written since');
-  });
+  // recover-one-host.e2e-spec.ts undoes an interruption at each step, and the next test undoes three hosts.
+  if (isExtendedRun())
+    it('undoes a recovery that was interrupted after the swap', async () => {
+      expect(await runUntilOutput('step 6 of ', words('latest', ...ALL, '--yes'), environment)).toBe(true);
+      expect((await recover('--from-member', ...ALL, '--yes')).stderr).toContain(
+        'this command asks for a different recovery',
+      );
+      const undo = await recover('latest', ...ALL, '--yes', '--undo');
+      expect(undo.code === 0 ? 'undone' : undo.stderr).toBe('undone');
+      expect(await hosts[2].get(KEY)).toBe('written since');
+    });
 
   it('resumes a recovery, and undoes it without lowering the revision', async () => {
     expect(await runUntilOutput('step 4 of ', words('latest', ...ALL, '--yes'), environment)).toBe(true);
@@ -172,16 +176,18 @@ await describeWith(requireEtcd(), 'recover --ssh', (tools) => {
     );
   });
 
-  it('ignores a later backup with --as-of, also when it resumes', async () => {
-    const backUp = async (value: string): Promise<void> => {
-      await hosts[0].put(KEY, value);
-      await runJson(['backup', ...owner, '--cluster', 'prod', '--endpoints', hosts[0].endpoint]);
-    };
-    await backUp('true');
-    const command = [...ALL, '--yes', '--as-of', new Date().toISOString()];
-    await backUp('forged');
-    expect(await runUntilOutput('step 4 of ', words(...command), environment)).toBe(true);
-    const { code, stderr } = await recover(...command);
-    expect(code === 0 ? await hosts[2].get(KEY) : stderr).toBe('true');
-  });
+  // recover-one-host.e2e-spec.ts resumes a recovery with --as-of.
+  if (isExtendedRun())
+    it('ignores a later backup with --as-of, also when it resumes', async () => {
+      const backUp = async (value: string): Promise<void> => {
+        await hosts[0].put(KEY, value);
+        await runJson(['backup', ...owner, '--cluster', 'prod', '--endpoints', hosts[0].endpoint]);
+      };
+      await backUp('true');
+      const command = [...ALL, '--yes', '--as-of', new Date().toISOString()];
+      await backUp('forged');
+      expect(await runUntilOutput('step 4 of ', words(...command), environment)).toBe(true);
+      const { code, stderr } = await recover(...command);
+      expect(code === 0 ? await hosts[2].get(KEY) : stderr).toBe('true');
+    });
 });

@@ -4,6 +4,7 @@ import { ApiProblem, bodyOf } from '@etcd-kloset/client';
 import { NAMESPACE, planRunWithApi, toPermanentFailure } from '@etcd-kloset/controller/testing';
 import {
   describeWith,
+  isExtendedRun,
   reserveFreePorts,
   type Reaper,
   requireEtcd,
@@ -45,6 +46,8 @@ interface Interface {
   readonly plan: (request: PlanRequest) => Promise<Shown>;
   /** States how this interface differs from the table on purpose. */
   readonly adjust?: (expected: ExpectedPlan) => ExpectedPlan;
+  /** The scenarios that run outside the extended campaign. Default: all. */
+  readonly sample?: readonly string[];
 }
 
 interface CommandDocument {
@@ -68,7 +71,7 @@ const adjustForRecovery = ({ bumpRevision, warnings, notes, ...expected }: Expec
 const ABOUT_DESTINATION = /^(no client is stopped|the live cluster cannot be asked for its users)/;
 
 const folder = temporaryFolder();
-const sshEnvironment = installFakeSsh(folder);
+const sshEnvironment = installFakeSsh(folder, ['host']);
 
 await describeWith(
   Promise.all([requireEtcd(), requireRedis()]),
@@ -206,6 +209,11 @@ await describeWith(
           planWithCommand(['recover', '--dry-run', '--host-root', host.root], request, host.environment),
       },
       'recover --ssh': {
+        // The interface `recover` runs every scenario through the same planner.
+        sample: [
+          'a change log that has lost a segment',
+          'an earlier revision, with a lease that has ended since',
+        ],
         adjust: adjustForRecovery,
         plan: (request) =>
           planWithCommand(
@@ -256,8 +264,8 @@ await describeWith(
       );
     });
 
-    describe.each(Object.entries(INTERFACES))('of %s', (_, { plan, adjust }) => {
-      it.each(SCENARIO_NAMES)('agrees with the table for %s', async (name) => {
+    describe.each(Object.entries(INTERFACES))('of %s', (_, { plan, adjust, sample = SCENARIO_NAMES }) => {
+      it.each(isExtendedRun() ? SCENARIO_NAMES : sample)('agrees with the table for %s', async (name) => {
         const { request, expected: inTable } = scenarios.get(name)!;
         const containing = (text: string): unknown => expect.stringContaining(text);
         let shown = await plan(request);

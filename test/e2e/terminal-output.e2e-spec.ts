@@ -76,7 +76,7 @@ await describeWith(
         (member) => new SimulatedHost('systemd', path.join(folder, member.name), member, peers, options),
       ) as typeof hosts;
       owner = {
-        ...installFakeSsh(folder),
+        ...installFakeSsh(folder, ['cp1', 'cp2', 'cp3']),
         ETCD_KLOSET_STORE: path.join(folder, 'store'),
         ETCD_KLOSET_CLUSTER: 'prod',
         ETCD_KLOSET_KEY_FILE: path.join(folder, 'identity.txt'),

@@ -29,7 +29,7 @@ await describeWith(
   Promise.all([requireEtcd(), requireRedis()]),
   'a recovery with an API key',
   ([tools, redisServer]) => {
-    const env: NodeJS.ProcessEnv = { ...installFakeSsh(folder), TMPDIR: temporary };
+    const env: NodeJS.ProcessEnv = { ...installFakeSsh(folder, ['cp1', 'cp2', 'cp3']), TMPDIR: temporary };
     const SSH = ['--ssh', 'cp1,cp2,cp3', '--host-root', '.'];
     let reaper: Reaper;
     let system: TestSystem;

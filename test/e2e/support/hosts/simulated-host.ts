@@ -129,7 +129,10 @@ export class SimulatedHost {
 
   /** The environment in which the CLI runs on this host. */
   get environment(): Record<string, string> {
-    return { PATH: `${path.join(this.root, 'bin')}:/usr/bin:/bin` };
+    return {
+      PATH: `${path.join(this.root, 'bin')}:/usr/bin:/bin`,
+      NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] ?? '',
+    };
   }
 
   log(): string {

@@ -14,19 +14,22 @@ interface Faults {
   readonly damaged?: readonly string[];
   /** The members whose data was deleted, but whose etcd still answers. */
   readonly deleted?: readonly string[];
+  /** The members whose database has no write. */
+  readonly empty?: readonly string[];
   readonly stopped?: readonly string[];
   readonly expired?: readonly string[];
   readonly alarm?: string;
 }
 
 function diagnose(
-  { blank = [], damaged = [], deleted = [], stopped = [], expired = [], alarm }: Faults,
+  { blank = [], damaged = [], deleted = [], empty = [], stopped = [], expired = [], alarm }: Faults,
   facts: Partial<ClusterFacts> = {},
 ): Diagnosis {
   const running = NAMES.filter((name) => ![...blank, ...damaged, ...stopped].includes(name));
+  const getRevision = (name: string): number => (empty.includes(name) ? 1 : 9);
   const members = NAMES.map((name) => ({
     ...identify(name),
-    status: running.includes(name) ? { revision: 9 } : undefined,
+    status: running.includes(name) ? { revision: getRevision(name) } : undefined,
   }));
   const cluster = {
     quorum: running.length > 1,
@@ -37,7 +40,9 @@ function diagnose(
     name,
     member: { ...identify(name), kind: 'systemd', unit: 'etcd.service' },
     state: {
-      data: [...damaged, ...deleted].includes(name) ? 'the database is truncated' : { revision: 9, members },
+      data: [...damaged, ...deleted].includes(name)
+        ? 'the database is truncated'
+        : { revision: getRevision(name), members },
       cluster: running.includes(name) ? cluster : undefined,
       peer: { isRunning: { answer: running.includes(name) ? 'yes' : 'no' } },
       hasQuorum: { answer: running.includes(name) && cluster.quorum ? 'yes' : 'no' },
@@ -61,6 +66,23 @@ function diagnose(
 }
 
 const listProblems = (diagnosis: Diagnosis): string[] => diagnosis.map(({ problem }) => problem);
+
+describe('an outage of a cluster that has a backup', () => {
+  const backup = { revision: 5, newestWrite: undefined, command: 'recover latest' };
+  const FROM_MEMBER = ['lost-quorum', 'member', 'recover --from-member'] as const;
+  const FROM_SNAPSHOT = ['lost-data', 'snapshot', backup.command] as const;
+
+  it.each<[title: string, faults: Faults, problem: string, remedy: string, command: string]>([
+    ['two truncated databases beside a running member', { damaged: ['cp2', 'cp3'] }, ...FROM_MEMBER],
+    ['stopped members with intact data', { stopped: NAMES }, ...FROM_MEMBER],
+    ['members that have started empty', { empty: NAMES }, ...FROM_SNAPSHOT],
+    ['emptied members that are stopped', { empty: NAMES, stopped: NAMES }, ...FROM_SNAPSHOT],
+  ])('has one finding for %s', (_, faults, problem, remedy, command) => {
+    const diagnosis = diagnose(faults, { backup });
+    expect(diagnosis).toMatchObject([{ problem, remedy }]);
+    expect(diagnosis[0]!.steps.at(-1)!.command).toBe(command);
+  });
+});
 
 describe('a voter whose host is blank', () => {
   it('cannot return to the quorum, so the only step is the recovery from the survivor', () => {

@@ -4,6 +4,7 @@ import { globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
+import { needs } from '@etcd-kloset/testing';
 import { installProgram } from './install-program.ts';
 import { MARKER } from './message-frames.ts';
 
@@ -61,6 +62,19 @@ describe('copying the program to a host', () => {
     for (const [name, text] of Object.entries({ 'chunk.js': 'a', 'etcd-kloset.js': script, node }))
       writeFileSync(path.join(lib, name), text, { mode: 0o755 });
     expect(await install()).toBe(path.join(root, folder));
+  });
+
+  needs('mount').it('uses another folder if the state folder is mounted with noexec', async () => {
+    const mountPoint = path.join(root, 'var');
+    mkdirSync(mountPoint);
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'noexec', 'tmpfs', mountPoint]);
+    try {
+      const folder = await install();
+      expect(folder).toBe(path.join(root, 'opt/etcd-kloset-recovery/program/build'));
+      expect(listFiles(folder)).toEqual(FILES);
+    } finally {
+      execFileSync('umount', ['-l', mountPoint]);
+    }
   });
 
   it('replaces an incomplete copy, and removes other builds and abandoned drafts', async () => {
