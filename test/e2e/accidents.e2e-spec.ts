@@ -3,8 +3,8 @@ import path from 'node:path';
 import { describeWith, requireEtcd, run } from '@etcd-kloset/testing';
 import { HOUR_MS } from '@etcd-kloset/timing';
 import { BackedUpCluster } from './support/backed-up-cluster.ts';
-import { hostClockAheadEnvironment, postdateFiles } from './support/clock-ahead.ts';
-import { type CommandResult, startCommand } from './support/command.ts';
+import { hostClockAheadEnvironment, postdateFiles, runWithHostClockAhead } from './support/clock-ahead.ts';
+import { type CommandResult, runCommand } from './support/command.ts';
 
 /** This is longer than the grace period after a key rotation. */
 const DELAY_MS = 3 * HOUR_MS;
@@ -22,10 +22,10 @@ await describeWith(requireEtcd(), 'a folder store', () => {
 
   /** Runs a command on the copy with the owner key, after the delay. */
   const runOnCopy = (...words: string[]): Promise<CommandResult> =>
-    startCommand(
-      [...words, '--store', copy, '--key-file', prod.store.identityFile, '--cluster', 'prod'],
-      hostClockAheadEnvironment(DELAY_MS),
-    ).result;
+    runWithHostClockAhead(DELAY_MS, [
+      ...words,
+      ...['--store', copy, '--key-file', prod.store.identityFile, '--cluster', 'prod'],
+    ]);
 
   /** Stores a new value of the marker in the change log, and returns its revision. */
   async function followWrite(value: string, env?: NodeJS.ProcessEnv): Promise<number> {
@@ -38,7 +38,7 @@ await describeWith(requireEtcd(), 'a folder store', () => {
 
   async function rotateKeys(store: string): Promise<void> {
     const words = ['keys', 'rotate', '--store', store, '--key-file', prod.store.identityFile];
-    expect(await startCommand(words).result).toMatchObject({ code: 0 });
+    expect(await runCommand(words)).toMatchObject({ code: 0 });
   }
 
   it('has the same restore points and decisions after `cp -r`, hours after a key rotation', async () => {

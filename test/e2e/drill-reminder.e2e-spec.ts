@@ -6,8 +6,8 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describeWith, requireEtcd, temporaryFolder } from '@etcd-kloset/testing';
 import { BackedUpCluster } from './support/backed-up-cluster.ts';
-import { clockAheadEnvironment } from './support/clock-ahead.ts';
-import { runCommand, startCommand } from './support/command.ts';
+import { runWithClockAhead } from './support/clock-ahead.ts';
+import { runCommand } from './support/command.ts';
 
 const DAY_MS = 86_400_000;
 const folder = temporaryFolder();
@@ -23,10 +23,11 @@ await describeWith(requireEtcd(), 'the reminder to test a restore', (tools) => {
     });
   });
   const listProblems = async (daysAhead = 0): Promise<string[]> => {
-    const { stdout } = await startCommand(['status', '--json', '--max-age', '100d'], {
-      ...onHost,
-      ...clockAheadEnvironment(daysAhead * DAY_MS),
-    }).result;
+    const { stdout } = await runWithClockAhead(
+      daysAhead * DAY_MS,
+      ['status', '--json', '--max-age', '100d'],
+      onHost,
+    );
     return (JSON.parse(stdout) as { problems: { code: string }[] }).problems.map(({ code }) => code);
   };
   /** Only a recent snapshot exists, as under a short retention. */

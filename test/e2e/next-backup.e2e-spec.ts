@@ -83,7 +83,7 @@ await describeWith(
         'fail',
       ]);
       expect(await listCauses(units.run(firstHost, ['status', '--json']))).toEqual([codeOnHost]);
-      expect(await listCauses(site.startCommand(['status', '--json'], LATE).result)).toEqual([codeElsewhere]);
+      expect(await listCauses(site.runCommand(['status', '--json'], LATE))).toEqual([codeElsewhere]);
       await setBroken(false);
       // The incident stays open until the backups have caught up.
       expect([await units.monitor(units.names.toReversed()), units.lastPing]).toEqual([[], 'fail']);
@@ -116,7 +116,7 @@ await describeWith(
       expect(await units.runDueBackup(units.names[0]!)).toMatchObject({ code: 1 });
       await site.jump(3.5 * MINUTE_MS);
       expect(await units.monitor()).toEqual(['[CRITICAL] etcd unavailable: no member answers']);
-      expect(await listCauses(site.startCommand(['status', '--json']).result)).toEqual(['etcd.unavailable']);
+      expect(await listCauses(site.runCommand(['status', '--json']))).toEqual(['etcd.unavailable']);
       await Promise.all(site.etcd.members.map((member) => member.start()));
       expect(await units.monitor()).toEqual([]);
       await site.backUp();

@@ -2,11 +2,11 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describeWith, EtcdCluster, requireEtcd } from '@etcd-kloset/testing';
-import { clockAheadEnvironment } from './support/clock-ahead.ts';
-import { runJson, startCommand } from './support/command.ts';
+import { runWithClockAhead } from './support/clock-ahead.ts';
+import { runJson } from './support/command.ts';
 
-/** The clock can be set only in a process of its own. */
-const runCommand = (words: readonly string[], env: NodeJS.ProcessEnv) => startCommand(words, env).result;
+const runAfter = (seconds: number, words: readonly string[], env?: NodeJS.ProcessEnv) =>
+  runWithClockAhead(seconds * 1000, words, env);
 
 interface Restored {
   readonly otherMembers: readonly { readonly command: string }[];
@@ -31,14 +31,13 @@ await describeWith(requireEtcd('3.5'), 'restore --data-dir', (tools) => {
     ...restore(at(dataDir)),
     ...['--name', name, '--initial-cluster', initialCluster, ...more],
   ];
-  const after = (seconds: number) => clockAheadEnvironment(seconds * 1000);
   const listKeys = (dataDir: string): string[] => {
     const database = readFileSync(at(`${dataDir}/member/snap/db`));
     return ['/short-lock', '/long-lock', '/config'].filter((key) => database.includes(key));
   };
   /** Runs a printed command, whose words need no quotes here. */
   const runPrinted = (command: string, seconds: number) =>
-    runCommand(command.split(' ').slice(1), { ...after(seconds), ETCD_KLOSET_ETCDUTL: tools.etcdutl! });
+    runAfter(seconds, command.split(' ').slice(1), { ETCD_KLOSET_ETCDUTL: tools.etcdutl! });
 
   beforeAll(async () => {
     const cluster = await EtcdCluster.start();
@@ -56,17 +55,17 @@ await describeWith(requireEtcd('3.5'), 'restore --data-dir', (tools) => {
   });
 
   it('bumps the revision of any cluster and ends expired leases, unless the options say otherwise', async () => {
-    const { stdout, stderr } = await runCommand([...restore(at('ended')), '--json'], after(1000));
+    const { stdout, stderr } = await runAfter(1000, [...restore(at('ended')), '--json']);
     expect(JSON.parse(stdout)).toMatchObject({ bumpRevision: 1_000_000_000, warnings: [] });
     expect(stderr).toContain('which removes 1 key ("/short-lock")');
     expect(listKeys('ended')).toEqual(['/long-lock', '/config']);
     const exact = [...restore(at('exact')), '--keep-leases', '--bump-revision', '0', '--json'];
-    expect(JSON.parse((await runCommand(exact, after(1000))).stdout)).toMatchObject({ bumpRevision: 0 });
+    expect(JSON.parse((await runAfter(1000, exact)).stdout)).toMatchObject({ bumpRevision: 0 });
     expect(listKeys('exact')).toEqual(['/short-lock', '/long-lock', '/config']);
   });
 
   it('gives a member the same keys if a lease expires before its command is run', async () => {
-    const first = await runCommand(restoreMember('timely', 'm1', '--json'), after(1000));
+    const first = await runAfter(1000, restoreMember('timely', 'm1', '--json'));
     const { command } = (JSON.parse(first.stdout) as Restored).otherMembers[0]!;
     const late = command.replace(at('timely'), at('late'));
     expect(await runPrinted(late, 10_000)).toMatchObject({ code: 0 });
@@ -77,9 +76,9 @@ await describeWith(requireEtcd('3.5'), 'restore --data-dir', (tools) => {
 
   it("accepts the user's own token only if the result cannot change with time", async () => {
     const token = ['--initial-cluster-token', 'own'];
-    expect(await runCommand(restoreMember('own', 'm1', ...token), after(10_000))).toMatchObject({ code: 0 });
+    expect(await runAfter(10_000, restoreMember('own', 'm1', ...token))).toMatchObject({ code: 0 });
     expect(listKeys('own')).toEqual(['/config']);
-    const refused = await runCommand(restoreMember('early', 'm1', ...token), after(1000));
+    const refused = await runAfter(1000, restoreMember('early', 'm1', ...token));
     expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('"/long-lock"') as string });
     const command = /On this member: (.*)/.exec(refused.stderr)![1]!;
     expect(await runPrinted(command, 10_000)).toMatchObject({ code: 0 });

@@ -104,7 +104,8 @@ await describeWith(provideTool('promtool'), 'promtool', ({ programs }) => {
         alerts: [{ name: findAlertOf(code), severity: isCritical ? 'critical' : 'warning' }],
       };
     });
-    await expectAlerts(promtool, folder, cases);
+    // The series are constant, so it is enough to evaluate the rules at the start and at the end.
+    await expectAlerts(promtool, folder, cases, '10m');
   });
 
   it('fires each alert exactly when its tests expect it', async () => {

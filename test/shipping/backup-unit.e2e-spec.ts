@@ -10,6 +10,7 @@ import {
   temporaryFolder,
   MinioServer,
 } from '@etcd-kloset/testing';
+import { runJson } from '../e2e/support/command.ts';
 import { inRepository, text } from './support/repository.ts';
 import { readEnvironmentFile, unitEnvironment, parseUnit, type Unit } from './support/systemd-unit.ts';
 
@@ -42,10 +43,8 @@ await describeWith(
       for (const each of [credentials!, cache!, path.join(host!, 'etc/kubernetes/pki')])
         mkdirSync(each, { recursive: true });
       const identity = path.join(folder, 'identity.txt');
-      const owner = {
-        env: { ...process.env, ...server.credentials, ETCD_KLOSET_CACHE_DIR: path.join(folder, 'owner') },
-      };
-      const call = (...words: string[]) => run(process.execPath, [program, ...words], owner);
+      const owner = { ...server.credentials, ETCD_KLOSET_CACHE_DIR: path.join(folder, 'owner') };
+      const call = (...words: string[]) => runJson(words, owner);
       await call('init', store, '--generate-identity', identity);
       const key = path.join(credentials!, 'writer.key');
       await call(
@@ -111,7 +110,7 @@ await describeWith(
         ['init', at('store'), '--generate-identity', at('identity')],
         ['keys', 'writer', ...owner, '--output', at('writer.key')],
       ])
-        await run(process.execPath, [program, ...words]);
+        await runJson(words);
       mkdirSync(at('cache'));
       const { cert, key } = cluster.clientCertificate!;
       const env = {

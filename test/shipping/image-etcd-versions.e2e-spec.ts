@@ -4,16 +4,9 @@ import { createServer } from 'node:http';
 import { type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { type FillVolumeTask } from '@etcd-kloset/kubernetes';
-import {
-  describeWith,
-  ETCD_VERSIONS,
-  EtcdCluster,
-  requireEtcd,
-  run,
-  temporaryFolder,
-} from '@etcd-kloset/testing';
+import { describeWith, ETCD_VERSIONS, EtcdCluster, requireEtcd, temporaryFolder } from '@etcd-kloset/testing';
+import { runCommand } from '../e2e/support/command.ts';
 import { listEtcdPrograms } from './support/etcd-programs.ts';
-import { inRepository } from './support/repository.ts';
 
 const folder = temporaryFolder();
 
@@ -22,8 +15,8 @@ await describeWith(listEtcdPrograms('all'), "the CLI with only the image's etcd 
   const store = ['--store', 'store', '--key-file', 'owner.key'];
   const runCli = async (...args: string[]): Promise<unknown> => {
     const env = { PATH: bin, HOME: folder, TMPDIR: folder };
-    const program = inRepository('apps/cli/bin/etcd-kloset.js');
-    const { stdout } = await run(process.execPath, [program, ...args], { cwd: folder, env });
+    const { code, stdout, stderr } = await runCommand(args, env, folder);
+    if (code !== 0) throw new Error(stderr);
     return args.includes('--json') ? JSON.parse(stdout) : stdout;
   };
 

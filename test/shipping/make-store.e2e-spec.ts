@@ -37,6 +37,7 @@ describe('make-store.sh', () => {
   }
   const environment = (): NodeJS.ProcessEnv => ({
     PATH: [at('bin'), path.dirname(process.execPath), process.env['PATH']].join(path.delimiter),
+    NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
     STORE: at('store'),
     OWNER: at('owner'),
     KEYS: at('keys'),

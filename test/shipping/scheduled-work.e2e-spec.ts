@@ -1,4 +1,4 @@
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bodyOf } from '@etcd-kloset/client';
@@ -7,6 +7,7 @@ import { type ConfigurationInput, type ServiceName } from '@etcd-kloset/platform
 import {
   describeWith,
   EtcdCluster,
+  extendedCases,
   reserveFreePorts,
   provideTool,
   RedisServer,
@@ -24,35 +25,50 @@ import {
   kustomizeDeployment,
   mountVolumes,
   relocate,
+  type ShippedDeployment,
 } from './support/deployments.ts';
 import { inRepository } from './support/repository.ts';
 
 const folder = temporaryFolder();
 
-const DEPLOYMENTS = [
+type Deployment = readonly [name: string, load: () => Promise<ShippedDeployment>];
+
+const loadKustomization = (): Promise<ShippedDeployment> => kustomizeDeployment(path.join(folder, 'mine'));
+
+const DEPLOYMENTS: readonly Deployment[] = [
   ['compose', composeDeployment],
   ['chart', chartDeployment],
-  ['kustomize', () => kustomizeDeployment(path.join(folder, 'mine'))],
-] as const;
+  // The test "get the same files and variables from kustomize as from the chart" extends the chart's case to this one.
+  ...extendedCases<Deployment>([['kustomize', loadKustomization]]),
+];
 
-/** Creates a store, its replica and all keys. @returns the folder of each compose volume and each Secret */
-async function createVolumes(root: string, redisUrl: string): Promise<Record<string, string>> {
-  const names = ['owner', 'keys', 'access', 'signing', 'keeper', 'store', 'redis-url', 'bin'];
+const VOLUMES = ['owner', 'keys', 'access', 'signing', 'keeper', 'store', 'redis-url', 'bin'];
+const TEMPLATE = path.join(folder, 'template');
+
+/** Creates a store, its replica and all keys. */
+async function createVolumes(root: string): Promise<void> {
   const at = (...parts: string[]): string => path.join(root, ...parts);
-  for (const name of names) mkdirSync(at(name), { recursive: true });
+  for (const name of VOLUMES) mkdirSync(at(name), { recursive: true });
   const cli = `#!/bin/sh\nexec "${process.execPath}" "${inRepository('apps/cli/dist/etcd-kloset.js')}" "$@"\n`;
   writeFileSync(at('bin/etcd-kloset'), cli, { mode: 0o755 });
   const env = {
-    ...Object.fromEntries(names.map((name) => [name.toUpperCase(), at(name)])),
+    ...Object.fromEntries(VOLUMES.map((name) => [name.toUpperCase(), at(name)])),
     STORE: at('store/store'),
+    NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
     PATH: [at('bin'), path.dirname(process.execPath), process.env['PATH']].join(path.delimiter),
   };
   await run('/bin/sh', [inRepository('docker/compose/make-store.sh')], { env });
   await run(at('bin/etcd-kloset'), ['init', at('store/replica'), '--copy-keys-from', at('store/store')]);
   copyFileSync(at('keys/signing.key.pub'), at('signing/signing.key.pub'));
+}
+
+/** @returns the folder of each compose volume and each Secret */
+function copyVolumes(root: string, redisUrl: string): Record<string, string> {
+  const at = (name: string): string => path.join(root, name);
+  cpSync(TEMPLATE, root, { recursive: true });
   writeFileSync(at('redis-url/url'), redisUrl);
   return {
-    ...Object.fromEntries(names.map((name) => [name, at(name)])),
+    ...Object.fromEntries(VOLUMES.map((name) => [name, at(name)])),
     'etcd-kloset-writer-key': at('keys'),
     'etcd-kloset-keeper-key': at('keeper'),
     'etcd-kloset-owner-key': at('owner'),
@@ -74,6 +90,7 @@ await describeWith(tools, 'services that see only the files of their own contain
   beforeAll(async () => {
     etcd = await EtcdCluster.start();
     await (await etcd.createClient()).put('/a', 'b');
+    await createVolumes(TEMPLATE);
   });
   beforeEach(async () => {
     server = await RedisServer.start(program);
@@ -84,11 +101,20 @@ await describeWith(tools, 'services that see only the files of their own contain
   });
   afterAll(() => etcd.stop());
 
+  it('get the same files and variables from kustomize as from the chart', async () => {
+    const [kustomize, chart] = await Promise.all([loadKustomization(), chartDeployment()]);
+    expect(kustomize.containers).toEqual(chart.containers);
+    expect({ ...(parse(kustomize.configuration) as object), clusters: {} }).toEqual({
+      ...(parse(chart.configuration) as object),
+      clusters: {},
+    });
+  });
+
   it.each(DEPLOYMENTS)(
     'back up, follow, prune, check and drill on their own schedules: %s',
     async (name, load) => {
       const { configuration, containers } = await load();
-      const volumes = await createVolumes(path.join(folder, name, 'volumes'), server.url);
+      const volumes = copyVolumes(path.join(folder, name, 'volumes'), server.url);
       const secret = (volume: string, file: string): string =>
         readFileSync(path.join(volumes[volume]!, file), 'utf8').trim();
       const [port] = await reserveFreePorts(1);
@@ -148,7 +174,7 @@ await describeWith(tools, 'services that see only the files of their own contain
             expect(prune.stopped).toEqual([]);
             break;
           }
-          await sleep(100);
+          await sleep(500);
         }
         // Each cluster has one job that checks whether it is due, and one drill, even if it has no snapshot.
         const events = await redis.client.xrange(drills.toKey('events'), '-', '+');

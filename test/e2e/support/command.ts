@@ -59,12 +59,19 @@ export async function runCommand(
   env?: NodeJS.ProcessEnv,
   cwd?: string,
 ): Promise<CommandResult> {
-  const inProcess = canRunInProcess
-    ? tryRunCliInProcess(built, args, commandEnvironment(env), cwd)
-    : undefined;
-  if (inProcess === undefined) return startCommand(args, env, cwd).result;
-  const { code, ...output } = await inProcess;
-  return requireValidSuggestions(args, { code: code ?? undefined, ...output });
+  return tryRunInProcess(args, env, cwd) ?? startCommand(args, env, cwd).result;
+}
+
+/** Runs the CLI in the test process. @returns undefined if the caller must start a child process instead */
+export function tryRunInProcess(
+  args: readonly string[],
+  env?: NodeJS.ProcessEnv,
+  cwd?: string,
+): Promise<CommandResult> | undefined {
+  if (!canRunInProcess) return undefined;
+  return tryRunCliInProcess(built, args, commandEnvironment(env), cwd)?.then(({ code, ...output }) =>
+    requireValidSuggestions(args, { code: code ?? undefined, ...output }),
+  );
 }
 
 /**

@@ -32,11 +32,17 @@ interface AlertCase {
   readonly alerts: readonly { readonly name: string; readonly severity: string }[];
 }
 
-/** Has promtool evaluate all shipped rules for ten minutes of each scrape. @throws unless exactly the given alerts fire */
+/**
+ * Has promtool evaluate all shipped rules for ten minutes of each scrape.
+ *
+ * @param evaluationInterval must divide ten minutes
+ * @throws unless exactly the given alerts fire
+ */
 export async function expectAlerts(
   promtool: string,
   folder: string,
   cases: readonly AlertCase[],
+  evaluationInterval = '1m',
 ): Promise<void> {
   const tests = cases.map(({ metrics, alerts, scrapedAt = Date.now() }) => ({
     interval: '1m',
@@ -57,6 +63,13 @@ export async function expectAlerts(
     ],
   }));
   const file = path.join(folder, 'alerts.test.json');
-  await writeFile(file, JSON.stringify({ rule_files: [inRepository('observability/alerts.yaml')], tests }));
+  await writeFile(
+    file,
+    JSON.stringify({
+      rule_files: [inRepository('observability/alerts.yaml')],
+      evaluation_interval: evaluationInterval,
+      tests,
+    }),
+  );
   await run(promtool, ['test', 'rules', file]);
 }

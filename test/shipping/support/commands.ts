@@ -1,5 +1,4 @@
-import { run } from '@etcd-kloset/testing';
-import { inRepository } from './repository.ts';
+import { runCommand } from '../../e2e/support/command.ts';
 
 /**
  * Finds the `etcd-kloset` commands in the code of a page and returns their arguments. Continued lines are
@@ -29,8 +28,8 @@ export function readHelp(subcommand: readonly string[]): Promise<string> {
 }
 
 async function runHelpCommand(subcommand: readonly string[]): Promise<string> {
-  const program = inRepository('apps/cli/dist/etcd-kloset.js');
-  const { stdout } = await run(process.execPath, [program, ...subcommand, '--help']);
+  const { code, stdout, stderr } = await runCommand([...subcommand, '--help']);
+  if (code !== 0) throw new Error(stderr);
   // For an unknown command, the program prints its general help.
   if (!stdout.includes(`etcd-kloset ${subcommand.join(' ')} `)) {
     throw new Error(`there is no command ${subcommand.join(' ')}`);

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { type CommandResult, startCommand } from '../command.ts';
+import { type CommandResult } from '../command.ts';
 import { WebhookReceiver } from '../services/webhook-receiver.ts';
 import { type Installation } from './installation.ts';
 
@@ -81,9 +81,8 @@ export class HostUnits {
       JSON.stringify({ role: 'member', name: host, retention: [], channels }),
     );
     writeFileSync(path.join(folder, 'backup.env'), `ETCD_KLOSET_STORE=${store.folder}\n`);
-    return startCommand(words, {
+    return clock.runCommand(words, {
       ...env,
-      ...clock.env,
       ETCD_KLOSET_HOST_CONFIG: folder,
       STATE_DIRECTORY: folder,
       ETCD_KLOSET_CACHE_DIR: path.join(folder, 'cache'),
@@ -92,7 +91,7 @@ export class HostUnits {
       ETCD_KLOSET_ENDPOINTS: etcd.endpoints[etcd.members.findIndex(({ name }) => name === host)],
       ...this.variables[host],
       ...variables,
-    }).result;
+    });
   }
 
   /** Runs a monitoring round on each host. @returns the titles of the new messages */

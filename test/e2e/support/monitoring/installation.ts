@@ -164,14 +164,21 @@ export class Installation {
 
   /** Starts a command on the store `main` with the owner key. */
   startCommand(args: readonly string[], env?: NodeJS.ProcessEnv): ReturnType<typeof startCommand> {
-    const { folder, identityFile } = this.store;
-    const store = { ETCD_KLOSET_STORE: folder, ETCD_KLOSET_KEY_FILE: identityFile };
-    return startCommand(args, { ...this.env, ...this.clock.env, ...store, ...env });
+    return startCommand(args, { ...this.env, ...this.clock.env, ...this.#ownerVariables, ...env });
+  }
+
+  /** Like {@link startCommand}, but it waits for the result, and uses the test process if it can. */
+  runCommand(args: readonly string[], env?: NodeJS.ProcessEnv): Promise<CommandResult> {
+    return this.clock.runCommand(args, { ...this.env, ...this.#ownerVariables, ...env });
+  }
+
+  get #ownerVariables(): NodeJS.ProcessEnv {
+    return { ETCD_KLOSET_STORE: this.store.folder, ETCD_KLOSET_KEY_FILE: this.store.identityFile };
   }
 
   /** Runs a command that must end with the exit code. */
   async command(args: readonly string[], code = 0): Promise<CommandResult> {
-    const result = await this.startCommand(args).result;
+    const result = await this.runCommand(args);
     if (result.code !== code)
       throw new Error(`${args.join(' ')} ended with ${result.code}:\n${result.stderr}`);
     return result;
