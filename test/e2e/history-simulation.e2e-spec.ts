@@ -1,28 +1,30 @@
+import { isExtendedRun } from '@etcd-kloset/testing';
 import { runSimulation } from '../simulation/run-simulation.ts';
 
 describe('the simulation of histories', () => {
-  it('finds no fault in the first 30 histories', async () => {
-    expect(await runSimulation(['--seed', '1', '--histories', '30', '--shrink', '1'])).toMatch(
-      /^30 histories, 0 failed/m,
-    );
-  });
-
-  it('finds no fault in 20 histories with short intervals', async () => {
-    expect(await runSimulation(['--seed', '5000000', '--histories', '20', '--shrink', '1'])).toMatch(
-      /^20 histories, 0 failed/m,
-    );
-  });
-
-  it('finds no fault in 10 histories without locks, where a prune can delete at once', async () => {
+  it.each([
+    { kind: 'the first histories', seed: 1, count: 30, options: [] },
+    { kind: 'histories with short intervals', seed: 5_000_000, count: 20, options: [] },
+    {
+      kind: 'histories without locks, where a prune can delete at once',
+      seed: 4_999_995,
+      count: 10,
+      options: ['--unlocked'],
+    },
+  ])('finds no fault in $kind', async ({ seed, count, options }) => {
+    // history-regressions.e2e-spec.ts runs the same events and the same oracle on a hundred shorter histories.
+    const histories = isExtendedRun() ? count : count / 5;
     expect(
-      await runSimulation(['--seed', '4999995', '--histories', '10', '--shrink', '1', '--unlocked']),
-    ).toMatch(/^10 histories, 0 failed/m);
-  });
-
-  it("mixes no histories if a paused follower's undone segments share a row with a later snapshot", async () => {
-    expect(await runSimulation(['--seed', '1748111998', '--histories', '1', '--shrink', '0'])).toMatch(
-      /^1 histories, 0 failed/m,
-    );
+      await runSimulation([
+        '--seed',
+        String(seed),
+        '--histories',
+        String(histories),
+        '--shrink',
+        '1',
+        ...options,
+      ]),
+    ).toMatch(new RegExp(`^${histories} histories, 0 failed`, 'm'));
   });
 
   it('repeats a history exactly from its seed, whatever ran before it', async () => {

@@ -5,7 +5,6 @@ import { type OperatorEvent } from './operator-events.ts';
 const MINUTE = 60;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
-/** Lower seeds keep the histories with which they once failed. */
 const FIRST_SLOW_BACKUP_SEED = 1_000_000_000;
 
 const follower = (random: Random): number => random.pick([0, 0, 0, 1]);

@@ -7,12 +7,15 @@ import { scheduler } from './runtime/scheduler.ts';
 import { clearCachedResults } from './runtime/speed-ups.ts';
 import { World } from './world.ts';
 
+export interface History {
+  /** Decides the delays and the random numbers, and the settings of the {@link World}. */
+  readonly seed: number;
+  readonly isLocked: boolean;
+  readonly events: readonly HistoryEvent[];
+}
+
 /** Runs a history, compares the result with the model, ends all faults, and requires that the product recovers by itself. */
-export async function runHistory(
-  seed: number,
-  events: readonly HistoryEvent[],
-  isLocked: boolean,
-): Promise<World> {
+export async function runHistory({ seed, isLocked, events }: History): Promise<World> {
   scheduler.reset();
   clearCachedResults();
   seedEntropy(seed);
@@ -68,18 +71,13 @@ export async function killProcesses({ followers, savedMachine, commands }: World
 }
 
 /** Removes events for as long as the history still violates the rule. */
-export async function shrinkHistory(
-  seed: number,
-  events: readonly HistoryEvent[],
-  rule: string,
-  isLocked: boolean,
-): Promise<readonly HistoryEvent[]> {
-  let shortest = events;
+export async function shrinkHistory(history: History, rule: string): Promise<History> {
+  let shortest = history;
   for (const size of [8, 4, 2, 1, 1]) {
-    for (let end = shortest.length; end > 0; end -= size) {
-      const candidate = shortest.toSpliced(Math.max(0, end - size), Math.min(size, end));
-      if ((await runHistory(seed, candidate, isLocked)).violations.some((each) => each.rule === rule))
-        shortest = candidate;
+    for (let end = shortest.events.length; end > 0; end -= size) {
+      const events = shortest.events.toSpliced(Math.max(0, end - size), Math.min(size, end));
+      const candidate = { ...history, events };
+      if ((await runHistory(candidate)).violations.some((each) => each.rule === rule)) shortest = candidate;
     }
   }
   return shortest;

@@ -26,7 +26,7 @@ import { Promises } from './oracle/promises.ts';
 export const CLUSTER_NAME = 'prod';
 export const LOCK_DAYS = 30;
 
-/** Histories from this seed on also exercise what was added after the earlier seeds had been recorded. */
+/** Histories from this seed on have short intervals and a low replay limit. The stored regressions rely on this number. */
 export const FIRST_EXTENDED_SEED = 5_000_000;
 
 /** Two of three histories from this seed on have a stored policy. */

@@ -3,7 +3,7 @@
  *
  * TEST_MODE: `reject` and `throw` fail out of nowhere once a job runs, `hang` never ends.
  */
-import { type EventEmitter, once } from 'node:events';
+import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type BeforeApplicationShutdown, type DynamicModule } from '@nestjs/common';
 import { Worker } from 'bullmq';
@@ -14,7 +14,7 @@ await import('reflect-metadata');
 const { runService } = await import('../run-service.ts');
 
 const mode = process.env.TEST_MODE;
-const woken = once(process as EventEmitter, 'SIGUSR2');
+const woken = once(process, 'SIGUSR2');
 
 class Sleeper implements BeforeApplicationShutdown {
   readonly #boot: Boot;
