@@ -1,4 +1,4 @@
-import { type EventEmitter, once } from 'node:events';
+import { once } from 'node:events';
 import { backupCluster } from '@etcd-kloset/backup';
 import {
   clusterByName,
@@ -30,7 +30,8 @@ export interface FollowerReport {
 
 // Runs continuous backup until the next message, and reports its CPU time.
 const [{ store, bundle, cluster, endpoints, everyMs, takesExtraBases = false }] = (await once(
-  process as EventEmitter,
+  // oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- the process is an EventEmitter
+  process,
   'message',
 )) as [FollowerOrder];
 const ending = new AbortController();

@@ -32,7 +32,9 @@ await describeWith(requireEtcd(), 'the follow command', () => {
   let follower: RunningCommand;
 
   beforeAll(async () => {
-    [at, etcd] = await Promise.all([makeTestStore(), EtcdCluster.start()]);
+    // etcd gives a request five seconds plus two election timeouts, which the large deletion can exceed on a busy machine.
+    const flags = ['--election-timeout=20000'];
+    [at, etcd] = await Promise.all([makeTestStore(), EtcdCluster.start({ flags })]);
     keyFile = path.join(at.folder, 'writer.key');
     await writeCredentialFile(keyFile, issueWriterCredential(at.bundle, 'prod'));
   });

@@ -42,7 +42,11 @@ export async function runShellInTerminal(
     'script',
     ['--quiet', '--return', '--command', `stty cols ${columns} rows 50; ${command}`, '/dev/null'],
     {
-      env: { XDG_STATE_HOME: process.env['XDG_STATE_HOME'], ...env },
+      env: {
+        XDG_STATE_HOME: process.env['XDG_STATE_HOME'],
+        NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+        ...env,
+      },
       stdio: ['pipe', 'pipe', 'inherit'],
     },
   );

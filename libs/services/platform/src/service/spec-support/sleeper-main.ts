@@ -14,6 +14,7 @@ await import('reflect-metadata');
 const { runService } = await import('../run-service.ts');
 
 const mode = process.env.TEST_MODE;
+// oxlint-disable-next-line typescript/no-unsafe-class-instance-assignment -- the process is an EventEmitter
 const woken = once(process, 'SIGUSR2');
 
 class Sleeper implements BeforeApplicationShutdown {
