@@ -183,7 +183,9 @@ async function readProgramPathAndVersion(
   }
   try {
     if (!(await isSafeBinary(handle))) return undefined;
-    return { path: localPath, version: await readProgramVersion(handle, program) };
+    // `spawn` throws if root may not change its user, as in the units that write to a folder store.
+    const version = await readProgramVersion(handle, program).catch(() => undefined);
+    return { path: localPath, version };
   } finally {
     await handle.close();
   }
