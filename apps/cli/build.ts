@@ -76,7 +76,7 @@ export async function bundleProgram(
   const packageFolders = findBundledPackages([programMetafile, workerMetafile], root);
   await writeFile(path.join(folder, LICENCES), formatLicences(packageFolders));
   // The npm package is the same for all platforms, so the program gets the library for each. See libatomic/README.md.
-  await cp(path.join(import.meta.dirname, 'libatomic'), folder, {
+  await cp(path.join(import.meta.dirname, 'libatomic'), path.join(folder, 'libatomic'), {
     recursive: true,
     filter: (file) => !file.endsWith('.md'),
   });

@@ -54,8 +54,7 @@ describe('a host without libatomic', () => {
     await desk.sh(`${program} recover latest --ssh ${name} ${owner} --yes`);
     expect(await host.sh('etcdctl get key --print-value-only')).toBe('good');
 
-    await desk.sh(`mkdir -m 777 /share/store-${name}; mkdir setup-${name}; cd setup-${name}
-      ${program} setup --ssh ${name} --store /share/store-${name} --cluster prod --allow-delete --yes`);
+    await host.sh(`${program} setup --store /srv/backups --cluster prod --allow-delete --yes`);
     await host.sh('systemctl start etcd-backup.service; /opt/etcd-kloset/etcd-kloset --version');
   });
 });

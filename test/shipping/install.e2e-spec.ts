@@ -57,9 +57,9 @@ describe('the npm package of the CLI', () => {
       'package/README.md',
       'package/apps/cli/bin/etcd-kloset.js',
       'package/apps/cli/dist/THIRD-PARTY-LICENSES.txt',
-      'package/apps/cli/dist/libatomic-LICENSE.txt',
-      'package/apps/cli/dist/libatomic-arm64.so.1',
-      'package/apps/cli/dist/libatomic-x64.so.1',
+      'package/apps/cli/dist/libatomic/LICENSE.txt',
+      'package/apps/cli/dist/libatomic/arm64/libatomic.so.1',
+      'package/apps/cli/dist/libatomic/x64/libatomic.so.1',
       'package/package.json',
     ]);
   });

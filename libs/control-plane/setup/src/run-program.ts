@@ -36,7 +36,8 @@ export async function runTrial(
   try {
     for (const [name, text] of Object.entries(config))
       await writeFile(path.join(folder, name), text, { mode: 0o600 });
-    const command = [programFiles.get('node')!, programFiles.get('etcd-kloset.js')!, ...words];
+    const libraryPath = `LD_LIBRARY_PATH=${path.dirname(programFiles.get('libatomic.so.1')!)}`;
+    const command = [libraryPath, programFiles.get('node')!, programFiles.get('etcd-kloset.js')!, ...words];
     if (stateFolders !== undefined) command.unshift(`STATE_DIRECTORY=${stateFolders.join(':')}`);
     return await runWithConfiguration(context, TRIAL_FOLDER, command);
   } finally {

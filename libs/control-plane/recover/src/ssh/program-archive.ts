@@ -104,10 +104,10 @@ function findPortableNode(programFolder: string): string {
   return candidates.find((file) => existsSync(file)) ?? process.execPath;
 }
 
-/** A release archive has the library under its own name, and the npm package has one for each architecture. */
+/** A release archive has the library beside Node, and the npm package has one for each architecture. */
 function findLibatomic(programFolder: string): string {
   const inArchive = path.join(programFolder, LIBATOMIC);
-  return existsSync(inArchive) ? inArchive : path.join(programFolder, `libatomic-${process.arch}.so.1`);
+  return existsSync(inArchive) ? inArchive : path.join(programFolder, 'libatomic', process.arch, LIBATOMIC);
 }
 
 async function listOwnScripts(): Promise<string[]> {
